@@ -245,11 +245,10 @@ impl Judge {
             ..Verdict::default()
         };
         if self.is_free(holding, change)? {
-            verdict.live_version = self.state.live_number(change.namespace, change.key)?;
             return Ok(Some(verdict));
         }
         let live = view.live(change.namespace, change.key)?;
-        verdict.live_version = live.as_ref().map_or(0, |version| version.number);
+        verdict.live_version = Some(live.as_ref().map_or(0, |version| version.number));
         let (before, content_revision) = self.before(view, change, (holding, live))?;
         verdict.content_revision = content_revision;
         let after = before.after(change.key, change.value.map(|value| self.held(change, value)));
@@ -261,7 +260,8 @@ impl Judge {
 
     /// True if nothing that was there before the change could make a difference.
     fn is_free(&self, holding: &Holding, change: &Change<'_>) -> Result<bool, JudgeError> {
-        if !holding.is_property_only() {
+        // No value may also mean a rollback to a version that is not applied here yet.
+        if change.value.is_none() || !holding.is_property_only() {
             return Ok(false);
         }
         let held = change.value.map(|value| self.held(change, value));

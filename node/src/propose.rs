@@ -4,6 +4,7 @@
 mod append;
 mod group_commit;
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -19,7 +20,7 @@ use futures::stream::BoxStream;
 use openraft::async_runtime::WatchReceiver as _;
 use opentelemetry::trace::SpanKind;
 use tokio::sync::Semaphore;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use self::group_commit::GroupCommit;
 use crate::applies::Applies;
@@ -35,8 +36,8 @@ use crate::spans::Span;
 
 /// How often a write looks for a leader while there is none; a change of leadership is seen at once.
 const LEADER_POLL: Duration = Duration::from_millis(50);
-/// How often a change is judged again because what it was judged by has moved.
-const MOST_JUDGEMENTS: u32 = 16;
+/// Bound of the pause before a change is judged again, in milliseconds. It begins at 1 and doubles up to this.
+const LONGEST_BACKOFF_MS: u64 = 512;
 
 /// On whose behalf a command is offered.
 #[derive(Clone, Debug)]
@@ -87,9 +88,12 @@ pub(crate) enum Attempt {
 }
 
 impl Attempt {
-    /// True if what the schemas looked at has moved since: another look is due.
-    fn is_outdated(&self) -> bool {
-        matches!(self, Self::Answered(answer) if matches!(answer.verdict, Some(Err(Rejection::VerdictOutdated))))
+    /// Index of the entry, if what the schemas looked at had moved by then: another look is due.
+    fn outdated_at(&self) -> Option<u64> {
+        let Self::Answered(answer) = self else {
+            return None;
+        };
+        matches!(answer.verdict, Some(Err(Rejection::VerdictOutdated))).then_some(answer.position.index)
     }
 
     /// What the caller is told if there is no other try.
@@ -217,8 +221,8 @@ impl Proposer {
             idempotency,
             command,
         };
-        let give_up = Instant::now() + limits::LEADER_WAIT.time();
-        let mut judged = 0;
+        let began = Instant::now();
+        let (mut looking_since, mut backoff_ms) = (began, 1);
         loop {
             let attempt = match self.leader() {
                 Leader::Here => self.append(proposal.clone(), span.clone()).await,
@@ -232,9 +236,15 @@ impl Proposer {
                 }
                 Leader::Unknown => Attempt::NotLeader,
             };
-            if attempt.is_outdated() && judged < MOST_JUDGEMENTS {
-                judged += 1;
-            } else if attempt == Attempt::NotLeader && Instant::now() < give_up {
+            if let Some(index) = attempt.outdated_at()
+                && began.elapsed() < limits::WRITE_TIME.time()
+            {
+                // Of those who were judged by one state only the first wins. Their places in the log spread the others out.
+                let jitter = BuildHasherDefault::<DefaultHasher>::new().hash_one(index);
+                sleep(Duration::from_millis(jitter % backoff_ms)).await;
+                looking_since = Instant::now();
+                backoff_ms = LONGEST_BACKOFF_MS.min(2 * backoff_ms);
+            } else if attempt == Attempt::NotLeader && looking_since.elapsed() < limits::LEADER_WAIT.time() {
                 self.leadership_change(LEADER_POLL).await;
             } else {
                 return attempt.answer();

@@ -16,8 +16,9 @@ pub struct Verdict {
     /// Content revision of the key's namespace, where a schema looks at more than the key alone.
     #[serde(default)]
     pub content_revision: Option<u64>,
-    /// Live version of the key that the change was compared with, 0 for none.
-    pub live_version: u64,
+    /// Live version of the key that the change was compared with, 0 where it had none. None if the new value is allowed whatever it
+    /// replaces: writers of one key then do not outdate each other.
+    pub live_version: Option<u64>,
     /// What the schemas say about the key.
     #[serde(default)]
     pub rules: KeyRules,

@@ -26,7 +26,7 @@ pub use self::audit::{AuditPosition, AuditRange, Take};
 pub use self::listing::{LiveRange, Order, Page, Room};
 pub use self::requests::RequestRange;
 use self::rows::{NamespaceMap, Rows, View, below};
-use crate::codec::{LiveRowHead, Record};
+use crate::codec::Record;
 use crate::keys::{self, Family};
 use crate::state_machine::{Generation, Published, ReadError, StateShared, decode_row};
 use crate::types::NodeId;
@@ -183,14 +183,6 @@ impl StateReader {
             known.remember(row, version, moment);
         }
         Ok(live)
-    }
-
-    /// Number of the live version of a key, 0 for none: from memory if it was read or written lately.
-    pub fn live_number(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<u64, ReadError> {
-        let row = keys::live(namespace, key);
-        let state = self.shared.published();
-        let live = state.generation.recent_record::<LiveRowHead>(Family::State, &row);
-        Ok(self.shared.sound(live)?.map_or(0, |live| live.number()))
     }
 
     /// One version of a key.

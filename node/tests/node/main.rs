@@ -11,6 +11,7 @@ mod catch_up;
 mod certificate_logins;
 mod certificates;
 mod cluster;
+mod contention;
 mod dev_mode;
 mod divergence;
 mod failover;

@@ -1,7 +1,5 @@
 //! What the schemas said about a change: apply never evaluates one, it checks that the leader looked at what holds now.
 
-use std::collections::BTreeMap;
-
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{each, schema_lineage};
 use crate::outcome::Rejection;
@@ -30,17 +28,17 @@ pub(super) fn rules<V: StateView>(
     if is_planted(Mistake::VerdictIgnored) {
         return Ok(KeyRules::default());
     }
-    let holding: BTreeMap<_, _> = schema_lineage(each(judged.lineage))
-        .map(|namespace| (namespace.path.clone(), namespace.revision))
-        .collect();
+    let holding = || schema_lineage(each(judged.lineage));
     let Some(verdict) = verdict else {
-        return if holding.is_empty() {
+        return if holding().next().is_none() {
             Ok(KeyRules::default())
         } else {
             Err(Rejection::VerdictOutdated)?
         };
     };
-    if verdict.namespaces != holding || verdict.live_version != judged.live {
+    let saw_schemas = verdict.namespaces.len() == holding().count()
+        && holding().all(|namespace| verdict.namespaces.get(&namespace.path) == Some(&namespace.revision));
+    if !saw_schemas || verdict.live_version.is_some_and(|seen| seen != judged.live) {
         Err(Rejection::VerdictOutdated)?;
     }
     if let Some(seen) = verdict.content_revision

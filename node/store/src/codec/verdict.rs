@@ -30,6 +30,9 @@ pub(super) struct VerdictBody {
     rules: Option<DocumentBody>,
     #[prost(message, repeated, tag = "5")]
     violations: Vec<DocumentBody>,
+    /// `live_version` says nothing. It cannot be left out for that: protobuf writes 0 so.
+    #[prost(bool, tag = "6")]
+    ignores_live_version: bool,
 }
 
 impl From<&Verdict> for VerdictBody {
@@ -48,7 +51,8 @@ impl From<&Verdict> for VerdictBody {
         Self {
             namespaces: holding.collect(),
             content_revision: *content_revision,
-            live_version: *live_version,
+            live_version: live_version.unwrap_or(0),
+            ignores_live_version: live_version.is_none(),
             rules: (*rules != KeyRules::default()).then(|| DocumentBody::of(rules)),
             violations: violations.iter().map(DocumentBody::of).collect(),
         }
@@ -64,11 +68,27 @@ impl TryFrom<VerdictBody> for Verdict {
         Ok(Self {
             namespaces: holding.collect::<Result<_, CodecError>>()?,
             content_revision: body.content_revision,
-            live_version: body.live_version,
+            live_version: (!body.ignores_live_version).then_some(body.live_version),
             rules: read_optional(body.rules.as_ref(), "verdict.rules")?.unwrap_or_default(),
             violations: violations
                 .map(|violation| violation.read("verdict.violation"))
                 .collect::<Result<_, _>>()?,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_without_a_live_version_is_told_from_one_whose_version_was_not_looked_at() {
+        for live_version in [None, Some(0), Some(7)] {
+            let verdict = Verdict {
+                live_version,
+                ..Verdict::default()
+            };
+            assert_eq!(VerdictBody::from(&verdict).try_into(), Ok(verdict));
+        }
     }
 }

@@ -125,7 +125,7 @@ pub(crate) struct Generation {
     // Fields are dropped in this order: the database closes before its folder goes.
     database: DB,
     folder: Folder,
-    /// For apply, which alone writes here, and for what must be quick beside it.
+    /// For apply, which alone writes here.
     recent: Mutex<RecentRows>,
     /// For readers.
     live_values: LiveValues,

@@ -326,7 +326,7 @@ fn verdict() -> Verdict {
     Verdict {
         namespaces: BTreeMap::from([(path("/teams"), 12)]),
         content_revision: Some(13),
-        live_version: 4,
+        live_version: Some(4),
         rules: KeyRules {
             sensitive: true,
             ..KeyRules::default()

@@ -288,7 +288,7 @@ impl Step<'_> {
             content_revision: self
                 .has("content")
                 .then_some(content + u64::from(outdated == Some("content"))),
-            live_version: live.map_or(0, |version| version.number) + u64::from(outdated == Some("live")),
+            live_version: Some(live.map_or(0, |version| version.number) + u64::from(outdated == Some("live"))),
             rules: KeyRules {
                 encrypted: self.has("encrypted"),
                 sensitive: self.has("sensitive"),
