@@ -14,7 +14,7 @@ use crate::backup::BackupSource;
 use crate::fault::FaultHandle;
 use crate::identity::{FolderLock, IdentityError, IdentityFile};
 use crate::log_store::{FloorFile, LogParts, LogStore, OpenLogError, OpenedLog};
-use crate::snapshot::{SnapshotError, SnapshotInbox, build, open_state};
+use crate::snapshot::{SnapshotError, SnapshotInbox, build, install, open_state};
 use crate::state_machine::{StateMachine, StateParts, StateShared};
 use crate::stats::{Counters, StoreStats, property};
 use crate::types::LogId;
@@ -191,15 +191,17 @@ fn open_floor(folder: &Path) -> Result<FloorFile, OpenError> {
 }
 
 fn match_state_and_log(state: &StateShared, log: &OpenedLog) -> Result<(), OpenError> {
-    let applied = state.published().applied.last_applied;
-    let in_snapshot = state
-        .snapshot
-        .lock()
+    let snapshot = state.snapshot.lock().clone();
+    let in_snapshot = snapshot
         .as_ref()
         .and_then(|snapshot| snapshot.manifest().meta.last_log_id);
-    let covered = applied.max(in_snapshot);
-    if let Some(purged) = log.purged.filter(|purged| covered < Some(*purged)) {
-        let applied = covered.map_or_else(|| "nothing".to_owned(), |covered| covered.to_string());
+    // A crash broke its installation off. openraft would finish that, but only after the log has been matched with the old state.
+    if let Some(snapshot) = snapshot.filter(|_| in_snapshot > state.published().applied.last_applied) {
+        install(state, &snapshot.manifest().meta, &snapshot).map_err(OpenError::State)?;
+    }
+    let applied = state.published().applied.last_applied;
+    if let Some(purged) = log.purged.filter(|purged| applied < Some(*purged)) {
+        let applied = applied.map_or_else(|| "nothing".to_owned(), |applied| applied.to_string());
         return Err(OpenError::StateBehindLog { applied, purged });
     }
     let Some(applied) = applied else {

@@ -1,7 +1,7 @@
 //! Installs a snapshot as a new generation of the state, and finds the live generation at start.
 //!
 //! Order: the snapshot becomes this node's newest; its files become `gen-N+1`; `CURRENT` names that; readers see it. A
-//! crash before `CURRENT` leaves the old state and a newer snapshot, which openraft installs again at start. A crash
+//! crash before `CURRENT` leaves the old state and a newer snapshot, which is installed again at start. A crash
 //! after it leaves the new state, and openraft purges the log up to there.
 
 use std::fs;

@@ -361,9 +361,9 @@ const BUILD_STEPS: [&str; 4] = [
 ];
 const INSTALL_STEPS: [(&str, bool); 5] = [
     ("snapshot-before-manifest", false),
-    ("snapshot-after-rename", false),
-    ("install-before-open", false),
-    ("install-before-current", false),
+    ("snapshot-after-rename", true),
+    ("install-before-open", true),
+    ("install-before-current", true),
     ("install-after-current", true),
 ];
 
@@ -435,18 +435,10 @@ async fn crash_while_installing_leaves_the_old_state_or_the_new_one() {
         let status = crash_in("snapshot::tests::child_installs", step, place.path());
         assert!(!status.success(), "{step} was not reached");
         let mut follower = open(&follower_folder);
-        assert_eq!(
-            dump(&follower),
-            if is_new { new.clone() } else { old.clone() },
-            "{step}"
-        );
+        let expected = if is_new { new } else { old };
+        assert_eq!(dump(&follower), expected, "{step}");
         recover(&mut follower).await;
-        let kept = step != "snapshot-before-manifest";
-        assert_eq!(
-            dump(&follower),
-            if kept { new } else { old },
-            "{step}, after openraft's own recovery"
-        );
+        assert_eq!(dump(&follower), expected, "{step}, after openraft's own recovery");
         let generations = entries_of(&follower_folder.join("state")).len() - 1;
         assert_eq!(generations, 1, "{step}");
     }
