@@ -2,6 +2,7 @@
 //! decide again; what it refuses, it refuses early and in words.
 
 mod certificate;
+mod clock;
 mod config_namespace;
 mod confman_cluster;
 mod governance;

@@ -16,6 +16,7 @@ use kube::api::{ListParams, ObjectMeta, Patch, PatchParams, PostParams};
 use kube::{Api, Client};
 use serde_json::json;
 
+use super::clock;
 use super::lookup::Recipient;
 use super::review::{Denied, UserInfo};
 use super::ring::Ring;
@@ -96,9 +97,11 @@ async fn ensure_ring(client: &Client, namespace: &str) -> anyhow::Result<Ring> {
     let api = Api::<Secret>::namespaced(client.clone(), namespace);
     let found = api.get_opt(NAME).await.context("read the Secret")?;
     let ring = found.as_ref().map(ring_of).transpose()?.unwrap_or_default();
-    let Some(renewed) = ring.renewed(now())? else {
+    let time = jiff::Timestamp::now();
+    let Some(renewed) = ring.renewed(Timestamp::from_millis(time.as_millisecond()))? else {
         return Ok(ring);
     };
+    clock::confirm(client, time).await?;
     let is_new = found.is_none();
     let secret = Secret {
         metadata: found.map_or_else(
