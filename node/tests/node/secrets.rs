@@ -5,10 +5,12 @@ use confman_core::access::Role;
 use confman_core::namespace::{Governance, SchemaBinding};
 use confman_core::principal::Principal;
 use reqwest::Method;
+use serde_json::json;
 
 use crate::http::Call;
 use crate::views::Tree;
 use crate::wait::eventually;
+use crate::writing::Dev;
 
 /// A namespace with a key that is sealed and one that is only sensitive, both written twice; the stranger views it.
 async fn secrets() -> Tree {
@@ -158,4 +160,23 @@ async fn the_next_sealing_key_is_taken_up_while_the_node_runs() {
     tree.cluster.start_node(0);
     tree.cluster.wait_ready(0).await;
     assert_eq!(token(&tree).await, "hunter3");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_for_what_is_live_already_hides_the_address_of_a_secret() {
+    let dev = Dev::start().await;
+    let schema = json!({"properties": {"pin": {"x-confman-sensitive": true}}});
+    dev.namespace("/vault", json!({"schema": {"inline": schema.to_string()}}))
+        .await;
+    for path in ["/config/vault/pin", "/drafts/vault/pin"] {
+        let call = dev
+            .call(Method::PUT, &format!("{path}?type=secret-ref"))
+            .body("text/plain", "vault://team/swordfish");
+        let written = call.send().await.expect("an answer");
+        assert_eq!(written.status, 200, "{}", written.text);
+    }
+    let asked = json!({"namespace": "/vault", "key": "pin"});
+    let opened = dev.send(Method::POST, "/publish-requests", asked).await;
+    assert_eq!(opened.json()["state"], "Published", "{}", opened.text);
+    assert!(!opened.text.contains("swordfish"), "{}", opened.text);
 }

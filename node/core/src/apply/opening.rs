@@ -67,7 +67,10 @@ pub(super) fn open<V: StateView>(context: &Context<'_, V>, opening: Opening<'_>)
     let beginning = beginning(context, &opening, &proposed, live.as_ref())?;
     let rules = match beginning {
         Beginning::Pending => judge(context, &opening, &proposed, live.as_ref())?,
-        Beginning::AlreadyPublished | Beginning::AlreadyApplied(_) => KeyRules::default(),
+        Beginning::AlreadyPublished | Beginning::AlreadyApplied(_) => {
+            // Nothing goes live, so the verdict need not be up to date; what it hides stays hidden.
+            opening.verdict.map(|verdict| verdict.rules.clone()).unwrap_or_default()
+        }
     };
     let by = (opening.caller, opening.lineage);
     let request = build(context, opening, proposed, (beginning, base_version, &rules))?;
