@@ -75,7 +75,7 @@ impl Directory for StateDirectory {
 
     fn api_key(&self, hash: &Digest) -> Option<Arc<ApiKeyRecord>> {
         match self.state.api_key_by_hash(*hash) {
-            Ok(found) => found.map(Arc::new),
+            Ok(found) => found,
             Err(error) => {
                 tracing::error!(
                     error = with_causes(&error),

@@ -9,21 +9,24 @@ mod replica_hash;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
 use arc_swap::ArcSwap;
+use confman_core::api_key::ApiKeyRecord;
 use confman_core::apply::apply;
 use confman_core::causes::with_causes;
 use confman_core::cluster::ClusterRecord;
+use confman_core::digest::Digest;
 use confman_core::ids::LogPosition;
 use confman_core::proposal::Command;
 use futures::{Stream, TryStreamExt as _};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use rocksdb::Cache;
 use tokio::sync::watch;
 
@@ -58,6 +61,8 @@ pub(crate) struct Published {
     pub(crate) generation: Arc<Generation>,
     pub(crate) namespaces: Arc<NamespaceMap>,
     pub(crate) cluster: Option<Arc<ClusterRecord>>,
+    /// Those that callers have shown, by the digest of their text. States share them until one changes a key.
+    pub(crate) api_keys: Arc<RwLock<BTreeMap<Digest, Arc<ApiKeyRecord>>>>,
     pub(crate) applied: AppliedRow,
 }
 
@@ -83,6 +88,7 @@ impl Published {
             generation,
             namespaces: Arc::new(namespaces),
             cluster,
+            api_keys: Arc::default(),
             applied,
         })
     }

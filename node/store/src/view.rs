@@ -31,6 +31,9 @@ use crate::keys::{self, Family};
 use crate::state_machine::{Generation, Published, ReadError, StateShared, decode_row};
 use crate::types::NodeId;
 
+/// Most API keys that stay in memory.
+const MOST_SHOWN_KEYS: usize = 10_000;
+
 /// Reads the replicated state. Cheap to clone.
 #[derive(Clone)]
 pub struct StateReader {
@@ -200,9 +203,22 @@ impl StateReader {
         self.point().request(id)
     }
 
-    /// The API key whose text has the digest `hash`, also when it has ended: two look-ups.
-    pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<ApiKeyRecord>, ReadError> {
-        self.point().api_key_by_hash(hash)
+    /// The API key whose text has the digest `hash`, also when it has ended: from memory if it was shown before.
+    pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<Arc<ApiKeyRecord>>, ReadError> {
+        let view = self.point();
+        let shown = &view.0.state.api_keys;
+        if let Some(key) = shown.read().get(&hash) {
+            return Ok(Some(Arc::clone(key)));
+        }
+        let found = view.api_key_by_hash(hash)?.map(Arc::new);
+        if let Some(key) = &found {
+            let mut shown = shown.write();
+            if shown.len() >= MOST_SHOWN_KEYS {
+                shown.pop_first();
+            }
+            shown.insert(hash, Arc::clone(key));
+        }
+        Ok(found)
     }
 
     /// The cluster record; none before bootstrap, and the same allocation as long as it does not change.

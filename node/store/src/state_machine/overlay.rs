@@ -313,6 +313,7 @@ impl View<Overlay> {
             rows,
             ..
         } = self.0;
+        let changes_api_keys = rows.keys().any(|key| key.first() == Some(&keys::API_KEYS));
         crash_point::reach("apply-before-write");
         base.generation.write_rows(rows)?;
         crash_point::reach("apply-after-write");
@@ -332,6 +333,11 @@ impl View<Overlay> {
             generation: Arc::clone(&base.generation),
             namespaces,
             cluster,
+            api_keys: if changes_api_keys {
+                Arc::default()
+            } else {
+                Arc::clone(&base.api_keys)
+            },
             applied,
         })
     }

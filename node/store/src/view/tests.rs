@@ -52,6 +52,8 @@ fn api_keys_are_found_by_what_callers_show_and_listed_by_name() {
             .reader
             .api_key_by_hash(Digest::of(text.as_bytes()))
             .expect("readable")
+            .as_deref()
+            .cloned()
     };
     assert_eq!(found("writer"), Some(named("writer")));
     assert_eq!(found("write"), None);
