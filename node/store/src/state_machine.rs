@@ -1,8 +1,10 @@
 //! The replicated state on RocksDB: applies committed entries in chunks, one batch a chunk, and answers who proposed.
 
+mod database;
 mod generation;
 mod live_values;
 mod overlay;
+mod queue;
 mod recent;
 mod replay;
 mod replica_hash;

@@ -79,7 +79,7 @@ impl Rows for PointRows<'_> {
     fn keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         let generation = &self.state.generation;
         self.shared
-            .sound(generation.keys(family, prefix, (limit, ReadOptions::default())))
+            .sound(generation.keys(family, prefix, limit, ReadOptions::default()))
     }
 }
 
@@ -107,7 +107,7 @@ impl Rows for SnapshotRows<'_> {
 
     fn keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         self.shared
-            .sound(self.generation().keys(family, prefix, (limit, self.options())))
+            .sound(self.generation().keys(family, prefix, limit, self.options()))
     }
 }
 

@@ -1,16 +1,15 @@
-//! One RocksDB of the state: its options, its families, and the folder that goes when its last user has gone.
+//! One RocksDB of the state: its rows, and the folder that goes when its last user has gone.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
-use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType, LogLevel, ReadOptions,
-    WriteBatch, WriteOptions,
-};
+use rocksdb::{Cache, ColumnFamily, DB, ReadOptions, WriteBatch, WriteOptions};
 
+use super::database::{families, options};
 use super::live_values::LiveValues;
+use super::queue::Queue;
 use super::recent::RecentRows;
 use crate::Options;
 use crate::codec::{self, AppliedRow, CodecError, Record};
@@ -127,59 +126,11 @@ pub(crate) struct Generation {
     folder: Folder,
     /// For apply, which alone writes here.
     recent: Mutex<RecentRows>,
+    /// For apply, too.
+    idempotency_by_end: Mutex<Queue>,
     /// For readers.
     live_values: LiveValues,
 }
-
-/// `options.rs` says why they are so.
-fn options(settings: &Options) -> rocksdb::Options {
-    let mut options = rocksdb::Options::default();
-    options.create_if_missing(true);
-    options.create_missing_column_families(true);
-    options.set_atomic_flush(true);
-    options.set_db_write_buffer_size(settings.state_write_buffer_bytes);
-    options.set_max_background_jobs(2);
-    options.set_max_open_files(512);
-    options.set_bytes_per_sync(1 << 20);
-    options.set_keep_log_file_num(2);
-    options.set_max_log_file_size(1 << 20);
-    options.set_log_level(LogLevel::Warn);
-    options.set_stats_dump_period_sec(0);
-    options
-}
-
-fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 3] {
-    Family::ALL.map(|family| {
-        let mut blocks = BlockBasedOptions::default();
-        blocks.set_block_cache(cache);
-        blocks.set_cache_index_and_filter_blocks(true);
-        blocks.set_pin_l0_filter_and_index_blocks_in_cache(true);
-        blocks.set_block_size(16 << 10);
-        blocks.set_bloom_filter(10.0, false);
-        let mut options = rocksdb::Options::default();
-        options.set_write_buffer_size(settings.state_write_buffer_bytes / 2);
-        options.set_max_write_buffer_number(2);
-        options.set_level_zero_file_num_compaction_trigger(8);
-        options.set_compression_per_level(&[DBCompressionType::None, DBCompressionType::Lz4]);
-        options.set_bottommost_compression_type(DBCompressionType::Zstd);
-        options.set_bottommost_compression_options(ZLIB_WINDOW_BITS, ZSTD_LEVEL, 0, 0, true);
-        options.set_block_based_table_factory(&blocks);
-        match family {
-            Family::History => {
-                options.set_enable_blob_files(true);
-                options.set_min_blob_size(LARGE_VALUE_BYTES as u64);
-                options.set_blob_compression_type(DBCompressionType::Zstd);
-                options.set_enable_blob_gc(true);
-            }
-            Family::State | Family::Audit => {}
-        }
-        ColumnFamilyDescriptor::new(family.name(), options)
-    })
-}
-
-/// RocksDB's own choice; without a meaning for Zstandard.
-const ZLIB_WINDOW_BITS: i32 = -14;
-const ZSTD_LEVEL: i32 = 1;
 
 /// What a row takes in a batch at most, beside key and value.
 const BATCH_ROW_BYTES: usize = 16;
@@ -233,6 +184,7 @@ impl Generation {
                 replaced: AtomicBool::new(false),
             },
             recent: Mutex::default(),
+            idempotency_by_end: Mutex::new(Queue::new(keys::IDEMPOTENCY_BY_END)),
             live_values: LiveValues::default(),
         }
     }
@@ -296,6 +248,7 @@ impl Generation {
                 None => batch.delete_cf(family, key),
             }
         }
+        self.idempotency_by_end.lock().note(&rows);
         let live = rows.keys().filter(|key| key.first() == Some(&keys::LIVE));
         self.live_values.change(live.map(Vec::as_slice), || self.write(batch))?;
         let mut recent = self.recent.lock();
@@ -310,14 +263,14 @@ impl Generation {
         &self,
         family: Family,
         prefix: &[u8],
-        (limit, mut options): (usize, ReadOptions),
+        limit: usize,
+        mut options: ReadOptions,
     ) -> Result<Vec<Vec<u8>>, ReadError> {
-        options.set_iterate_lower_bound(prefix);
         if let Some(end) = keys::end_of_prefix(prefix) {
             options.set_iterate_upper_bound(end);
         }
         let mut rows = self.database.raw_iterator_cf_opt(self.family(family), options);
-        rows.seek_to_first();
+        rows.seek(prefix);
         let mut found = Vec::new();
         while found.len() < limit
             && let Some(key) = rows.key()
@@ -327,6 +280,14 @@ impl Generation {
         }
         rows.status()?;
         Ok(found)
+    }
+
+    /// The same for apply.
+    pub(super) fn recent_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+        if prefix == [keys::IDEMPOTENCY_BY_END] {
+            return self.idempotency_by_end.lock().first(self, limit);
+        }
+        self.keys(family, prefix, limit, ReadOptions::default())
     }
 
     fn write(&self, batch: WriteBatch) -> Result<(), rocksdb::Error> {

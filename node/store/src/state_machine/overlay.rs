@@ -12,7 +12,6 @@ use confman_core::entry::{ConfigEntry, Version};
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::state::{Change, StateView as _};
-use rocksdb::ReadOptions;
 
 use super::Published;
 use super::generation::{Changed, LARGE_VALUE_BYTES, ReadError, decode_row};
@@ -84,10 +83,10 @@ impl Rows for Overlay {
             rows.take_while(|(key, _)| key.starts_with(prefix))
         };
         let deleted = changed().filter(|(_, row)| row.is_none()).count();
-        let base =
-            self.base
-                .generation
-                .keys(family, prefix, (limit.saturating_add(deleted), ReadOptions::default()))?;
+        let base = self
+            .base
+            .generation
+            .recent_keys(family, prefix, limit.saturating_add(deleted))?;
         let mut found: BTreeSet<Vec<u8>> = base.into_iter().collect();
         for (key, row) in changed() {
             match row {

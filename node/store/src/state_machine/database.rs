@@ -1,0 +1,56 @@
+//! How the RocksDB of the state is set; `options.rs` says why.
+
+use rocksdb::{BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, LogLevel};
+
+use super::generation::LARGE_VALUE_BYTES;
+use crate::Options;
+use crate::keys::Family;
+
+/// RocksDB's own choice; without a meaning for Zstandard.
+const ZLIB_WINDOW_BITS: i32 = -14;
+const ZSTD_LEVEL: i32 = 1;
+
+pub(super) fn options(settings: &Options) -> rocksdb::Options {
+    let mut options = rocksdb::Options::default();
+    options.create_if_missing(true);
+    options.create_missing_column_families(true);
+    options.set_atomic_flush(true);
+    options.set_db_write_buffer_size(settings.state_write_buffer_bytes);
+    options.set_max_background_jobs(2);
+    options.set_max_open_files(512);
+    options.set_bytes_per_sync(1 << 20);
+    options.set_keep_log_file_num(2);
+    options.set_max_log_file_size(1 << 20);
+    options.set_log_level(LogLevel::Warn);
+    options.set_stats_dump_period_sec(0);
+    options
+}
+
+pub(super) fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 3] {
+    Family::ALL.map(|family| {
+        let mut blocks = BlockBasedOptions::default();
+        blocks.set_block_cache(cache);
+        blocks.set_cache_index_and_filter_blocks(true);
+        blocks.set_pin_l0_filter_and_index_blocks_in_cache(true);
+        blocks.set_block_size(16 << 10);
+        blocks.set_bloom_filter(10.0, false);
+        let mut options = rocksdb::Options::default();
+        options.set_write_buffer_size(settings.state_write_buffer_bytes / 2);
+        options.set_max_write_buffer_number(2);
+        options.set_level_zero_file_num_compaction_trigger(8);
+        options.set_compression_per_level(&[DBCompressionType::None, DBCompressionType::Lz4]);
+        options.set_bottommost_compression_type(DBCompressionType::Zstd);
+        options.set_bottommost_compression_options(ZLIB_WINDOW_BITS, ZSTD_LEVEL, 0, 0, true);
+        options.set_block_based_table_factory(&blocks);
+        match family {
+            Family::History => {
+                options.set_enable_blob_files(true);
+                options.set_min_blob_size(LARGE_VALUE_BYTES as u64);
+                options.set_blob_compression_type(DBCompressionType::Zstd);
+                options.set_enable_blob_gc(true);
+            }
+            Family::State | Family::Audit => {}
+        }
+        ColumnFamilyDescriptor::new(family.name(), options)
+    })
+}

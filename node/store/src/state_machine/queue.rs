@@ -1,0 +1,87 @@
+//! Rows that are added at one end and deleted at the other. RocksDB keeps a tombstone of each until a compaction, and a search from the
+//! beginning would pass over all of them for each write: so it is remembered where the rows begin.
+
+use rocksdb::ReadOptions;
+
+use super::generation::{Changed, Generation, ReadError};
+use crate::keys::Family;
+
+/// The rows of one prefix.
+pub(super) struct Queue {
+    prefix: u8,
+    /// No row is before it.
+    head: Vec<u8>,
+}
+
+impl Queue {
+    pub(super) fn new(prefix: u8) -> Self {
+        Self {
+            prefix,
+            head: vec![prefix],
+        }
+    }
+
+    /// Keys of the first rows, at most `limit`.
+    pub(super) fn first(&mut self, state: &Generation, limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+        let mut options = ReadOptions::default();
+        options.set_iterate_lower_bound(self.head.as_slice());
+        let found = state.keys(Family::State, &[self.prefix], limit, options)?;
+        if let Some(first) = found.first() {
+            self.head.clone_from(first);
+        }
+        Ok(found)
+    }
+
+    /// Notes that `rows` are written: under a leader whose clock is behind, one may come before all others.
+    pub(super) fn note(&mut self, rows: &Changed) {
+        if let Some((first, _)) = rows.range(vec![self.prefix]..).next()
+            && *first < self.head
+        {
+            self.head.clone_from(first);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_core::idempotency::IdempotencyRecord;
+    use confman_core::ids::Timestamp;
+    use confman_core::state::{Change, StateView as _};
+    use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
+
+    use crate::samples::idempotency;
+    use crate::test_store::{open, write};
+    use crate::view::rows::View;
+
+    #[test]
+    fn the_oldest_idempotency_key_is_found_without_passing_over_those_that_were_forgotten() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let store = open(folder.path());
+        let at = Timestamp::from_millis;
+        let put = |end| {
+            Change::PutIdempotency(Box::new(IdempotencyRecord {
+                ends_at: at(end),
+                ..idempotency()
+            }))
+        };
+        let delete = |end| Change::DeleteIdempotency {
+            ends_at: at(end),
+            key: idempotency().key,
+        };
+        let oldest = || {
+            let ended = View::over(store.stats.state.published()).ended_idempotency(at(2_000), 1);
+            ended.expect("a read").first().map(|(end, _)| end.as_millis())
+        };
+        write(&store, 1, (0..=1_000).map(put).collect());
+        write(&store, 2, (0..1_000).map(delete).collect());
+        set_perf_stats(PerfStatsLevel::EnableCount);
+        let mut counted = PerfContext::default();
+        for tombstones in [1_000, 0] {
+            counted.reset();
+            assert_eq!(oldest(), Some(1_000));
+            assert_eq!(counted.metric(PerfMetric::InternalDeleteSkippedCount), tombstones);
+        }
+        write(&store, 3, vec![put(7)]);
+        assert_eq!(oldest(), Some(7), "one that comes before all others");
+    }
+}
