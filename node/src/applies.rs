@@ -101,17 +101,13 @@ impl Applies {
         self.metrics.committed(times.started.saturating_duration_since(offered));
         if parent.is_recording() {
             let position = ("confman.raft.index", index.to_string());
-            parent.past(
-                "log append and commit",
-                (offered, times.started),
-                vec![position.clone()],
-            );
+            parent.past("log append and commit", offered, times.started, vec![position.clone()]);
             let ids: Vec<_> = (0..times.events).map(|seq| AuditEvent::id_of(index, seq)).collect();
             let mut attributes = vec![position];
             if !ids.is_empty() {
                 attributes.push(("confman.audit.event_id", ids.join(",")));
             }
-            parent.past("apply", (times.started, times.ended), attributes);
+            parent.past("apply", times.started, times.ended, attributes);
         }
     }
 }

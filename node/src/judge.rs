@@ -145,11 +145,11 @@ impl Judge {
         match command {
             Command::PutEntry(put) => {
                 put.verdict = self.judge(view, &change(&put.namespace, &put.key, Some(&put.value)))?;
-                self.protect(&put.namespace, (&put.key, &mut put.value), put.verdict.as_ref())?;
+                self.protect(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::PutDraft(put) => {
                 put.verdict = self.judge(view, &change(&put.namespace, &put.key, Some(&put.value)))?;
-                self.protect(&put.namespace, (&put.key, &mut put.value), put.verdict.as_ref())?;
+                self.protect(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::DeleteEntry(delete) => {
                 delete.verdict = self.judge(view, &change(&delete.namespace, &delete.key, None))?;
@@ -163,7 +163,7 @@ impl Judge {
                 let value = asked_for(view, &open.namespace, &open.spec)?;
                 open.verdict = self.judge(view, &change(&open.namespace, &open.spec.key, value.as_ref()))?;
                 if let Some(value) = &mut open.spec.value {
-                    self.protect(&open.namespace, (&open.spec.key, value), open.verdict.as_ref())?;
+                    self.protect(&open.namespace, &open.spec.key, value, open.verdict.as_ref())?;
                 }
             }
             Command::SubmitRequest(submit) => {
@@ -249,7 +249,7 @@ impl Judge {
         }
         let live = view.live(change.namespace, change.key)?;
         verdict.live_version = Some(live.as_ref().map_or(0, |version| version.number));
-        let (before, content_revision) = self.before(view, change, (holding, live))?;
+        let (before, content_revision) = self.before(view, change, holding, live)?;
         verdict.content_revision = content_revision;
         let after = before.after(change.key, change.value.map(|value| self.held(change, value)));
         self.check_quick(holding, &after)?;
@@ -294,7 +294,8 @@ impl Judge {
         &self,
         view: &SnapshotView<'_>,
         change: &Change<'_>,
-        (holding, live): (&Holding, Option<Version>),
+        holding: &Holding,
+        live: Option<Version>,
     ) -> Result<(NamespaceObject, Option<u64>), JudgeError> {
         let mut before = NamespaceObject::default();
         if holding.is_property_only() {
@@ -353,7 +354,8 @@ impl Judge {
     fn protect(
         &self,
         namespace: &NamespacePath,
-        (key, value): (&ConfigKey, &mut ConfigValue),
+        key: &ConfigKey,
+        value: &mut ConfigValue,
         verdict: Option<&Verdict>,
     ) -> Result<(), JudgeError> {
         let Some(rules) = verdict.map(|verdict| &verdict.rules).filter(|rules| rules.hidden()) else {

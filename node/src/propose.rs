@@ -232,7 +232,7 @@ impl Proposer {
                         credential: credential.clone(),
                         traceparent: None,
                     };
-                    self.forward((id, &member), forwarded, span).await
+                    self.forward(id, &member, forwarded, span).await
                 }
                 Leader::Unknown => Attempt::NotLeader,
             };
@@ -292,7 +292,7 @@ impl Proposer {
             .boxed()
     }
 
-    async fn forward(&self, (id, member): (NodeId, &Member), write: Forwarded, span: &Span) -> Attempt {
+    async fn forward(&self, id: NodeId, member: &Member, write: Forwarded, span: &Span) -> Attempt {
         let span = span.child("forward to the leader", SpanKind::Client);
         let traceparent = span.ids().map(traceparent);
         let started = Instant::now();

@@ -145,7 +145,7 @@ impl Span {
     }
 
     /// A part of this span that is over: it went from the first to the second time.
-    pub fn past(&self, name: &'static str, (from, to): (Instant, Instant), attributes: Vec<(&'static str, String)>) {
+    pub fn past(&self, name: &'static str, from: Instant, to: Instant, attributes: Vec<(&'static str, String)>) {
         let (Some(parent), Some(tracer)) = (&self.0, TRACER.get()) else {
             return;
         };

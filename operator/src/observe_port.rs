@@ -15,7 +15,7 @@ use crate::metrics::{self, Exposition};
 
 /// Serves until `stop`, `more` too. A process that waits for its turn to lead is alive and ready too.
 pub async fn serve(listener: TcpListener, metrics: Exposition, more: Router, stop: CancellationToken) {
-    serve_all(listener, metrics, more, (CancellationToken::new(), stop)).await;
+    serve_all(listener, metrics, more, CancellationToken::new(), stop).await;
 }
 
 /// Serves until `stop`; from `leaving` on the process is no longer ready, and still alive.
@@ -25,14 +25,15 @@ pub async fn serve_until_left(
     leaving: CancellationToken,
     stop: CancellationToken,
 ) {
-    serve_all(listener, metrics, Router::new(), (leaving, stop)).await;
+    serve_all(listener, metrics, Router::new(), leaving, stop).await;
 }
 
 async fn serve_all(
     listener: TcpListener,
     metrics: Exposition,
     more: Router,
-    (leaving, stop): (CancellationToken, CancellationToken),
+    leaving: CancellationToken,
+    stop: CancellationToken,
 ) {
     let ready = async move || {
         if leaving.is_cancelled() {

@@ -29,7 +29,8 @@ pub async fn status_since<K, S>(
     api: &Api<K>,
     object: &K,
     read: Option<String>,
-    (old, new): (Option<&S>, &S),
+    old: Option<&S>,
+    new: &S,
 ) -> Result<Option<String>, Error>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + std::fmt::Debug,

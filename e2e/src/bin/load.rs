@@ -145,7 +145,7 @@ fn finish(name: &str, load: &Load, findings: &Findings, folder: Option<&Path>) -
     let found = findings.report();
     let markdown = format!("{load}\n\n{}", found.to_markdown());
     print(&format!("\n{markdown}"));
-    let write = |folder| report::write(folder, name, (&markdown, &found.to_json()));
+    let write = |folder| report::write(folder, name, &markdown, &found.to_json());
     folder.map_or(Ok(()), write)
 }
 

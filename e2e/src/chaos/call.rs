@@ -25,7 +25,8 @@ pub async fn call(
     connection: &mut Option<Connection>,
     address: &str,
     request: &str,
-    (action, patience): (&Action, Duration),
+    action: &Action,
+    patience: Duration,
 ) -> Answered {
     if connection.is_none() {
         match tokio::time::timeout(patience, Connection::open(address)).await {

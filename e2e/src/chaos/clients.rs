@@ -162,7 +162,8 @@ impl Client {
             &mut self.connections[node],
             &self.nodes[node],
             request,
-            (action, patience),
+            action,
+            patience,
         )
         .await
     }

@@ -22,7 +22,7 @@ pub fn render(operations: &[Operation], spans: &[Span]) -> String {
     let mut kinds: BTreeMap<Kind, (Vec<Duration>, usize)> = BTreeMap::new();
     for (kind, from, to) in spans {
         let (gaps, failed) = kinds.entry(*kind).or_default();
-        gaps.extend(gap(&acknowledged, (*from, *to)));
+        gaps.extend(gap(&acknowledged, *from, *to));
         *failed += failed_reads(operations, (*from, *to));
     }
     let mut text = String::from("longest time without a write, in ms: median, 99 %, most; reads that failed\n");
@@ -40,7 +40,7 @@ pub fn render(operations: &[Operation], spans: &[Span]) -> String {
 }
 
 /// The longest pause between two acknowledgements that is, in part, in this span of time.
-fn gap(acknowledged: &[Duration], (from, to): (Duration, Duration)) -> Option<Duration> {
+fn gap(acknowledged: &[Duration], from: Duration, to: Duration) -> Option<Duration> {
     let pairs = acknowledged
         .windows(2)
         .filter_map(|pair| Some((*pair.first()?, *pair.last()?)));
@@ -66,7 +66,7 @@ mod tests {
     fn the_gap_is_the_longest_pause_that_reaches_into_a_fault() {
         let times = [100, 110, 950, 960, 9_000].map(Duration::from_millis);
         let between = |from, to| {
-            let gap = gap(&times, (Duration::from_millis(from), Duration::from_millis(to)));
+            let gap = gap(&times, Duration::from_millis(from), Duration::from_millis(to));
             gap.map(|gap| gap.as_millis())
         };
         assert_eq!(between(105, 940), Some(840));

@@ -74,7 +74,8 @@ pub(super) async fn open_sharing(
 pub(super) async fn open_publishers(
     load: &Load,
     target: &Target<'_>,
-    (tokens, clients): (&[String; 2], usize),
+    tokens: &[String; 2],
+    clients: usize,
 ) -> anyhow::Result<Vec<PublishClient>> {
     let mut opened = Vec::with_capacity(clients);
     let bytes = load.work(Operation::Put).value_bytes;

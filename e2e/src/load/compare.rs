@@ -242,7 +242,7 @@ impl Findings {
                     };
                     let tokens = [AUTHOR, REVIEWER].map(|name| people.token(name));
                     for clients in load.clients(usual) {
-                        let opened = open_publishers(load, target, (&tokens, clients)).await?;
+                        let opened = open_publishers(load, target, &tokens, clients).await?;
                         let name = "submit, approve, publish";
                         self.run(report::CONFMAN, name, load.plan(clients), opened).await?;
                     }

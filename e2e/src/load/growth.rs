@@ -249,7 +249,7 @@ impl Grown {
             .flat_map(|series| &series.points)
             .map(point)
             .collect();
-        report::write(folder, "growth", (&self.to_markdown(), &json!({ "points": points })))?;
+        report::write(folder, "growth", &self.to_markdown(), &json!({ "points": points }))?;
         for series in &self.series {
             let axis: Vec<_> = series.points.iter().map(|point| (series.label)(&point.size)).collect();
             let lines = [

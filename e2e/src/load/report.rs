@@ -179,7 +179,7 @@ impl Report {
 }
 
 /// Writes a report as `folder/name.md` and `folder/name.json`.
-pub fn write(folder: &Path, name: &str, (markdown, json): (&str, &Value)) -> anyhow::Result<()> {
+pub fn write(folder: &Path, name: &str, markdown: &str, json: &Value) -> anyhow::Result<()> {
     std::fs::create_dir_all(folder).with_context(|| format!("create {}", folder.display()))?;
     let json = serde_json::to_string_pretty(json).context("write JSON")? + "\n";
     for (extension, text) in [("md", markdown), ("json", json.as_str())] {

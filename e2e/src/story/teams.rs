@@ -6,13 +6,15 @@ use super::{Stage, plugin};
 pub(super) fn inherit(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     change(
         stage,
-        ("cleo", "dan"),
+        "cleo",
+        "dan",
         ("teams/log-level", "info"),
         "Less noise everywhere",
     )?;
     change(
         stage,
-        ("bob", "ada"),
+        "bob",
+        "ada",
         ("shop/log-level", "debug"),
         "We look for a mistake",
     )?;
@@ -28,7 +30,8 @@ pub(super) fn inherit(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 /// One person asks, another one approves. Nobody is needed for what an earlier run has published.
 fn change(
     stage: &Stage<'_>,
-    (requester, approver): (&str, &str),
+    requester: &str,
+    approver: &str,
     change: (&str, &str),
     reason: &str,
 ) -> anyhow::Result<()> {

@@ -259,7 +259,7 @@ pub fn deliveries_for<'a>(
         let wanted = targets
             .iter()
             .filter(|target| (distance == 0 || target.recursive) && target.wants(event));
-        deliveries.extend(wanted.map(|target| Delivery::due(namespace, &target.name, (event, event_id), at)));
+        deliveries.extend(wanted.map(|target| Delivery::due(namespace, &target.name, event, event_id, at)));
     }
     deliveries
 }

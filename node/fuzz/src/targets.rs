@@ -179,19 +179,15 @@ pub fn schema(bytes: &[u8]) {
     judged(
         &Holding::new(vec![Arc::new(compiled)]),
         &key,
-        (&alone, &alone.after(&other, beside)),
+        &alone,
+        &alone.after(&other, beside),
         becomes,
     );
 }
 
 /// What is judged is bounded, hides what must be hidden, is true of the state after the change, and where keys are judged
 /// alone the same beside other keys.
-fn judged(
-    holding: &Holding,
-    key: &ConfigKey,
-    (alone, among): (&NamespaceObject, &NamespaceObject),
-    becomes: Option<Held>,
-) {
+fn judged(holding: &Holding, key: &ConfigKey, alone: &NamespaceObject, among: &NamespaceObject, becomes: Option<Held>) {
     let after = among.after(key, becomes.clone());
     let found = holding.judge(among, &after, key);
     let left = holding.violations(&after);

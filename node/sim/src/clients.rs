@@ -109,7 +109,7 @@ impl Client {
         let proposal = Proposal {
             proposed_at: confman_core::ids::Timestamp::default(),
             trace_id: None,
-            idempotency: call_of(&command, (self.number, self.calls)),
+            idempotency: call_of(&command, self.number, self.calls),
             command,
         };
         for _ in 0..TRIES {

@@ -171,7 +171,7 @@ impl Destination {
                     let upload = store.put_multipart(&to).await.map_err(object("write", place))?;
                     let mut upload = WriteMultipart::new_with_chunk_size(upload, PIECE_BYTES);
                     upload.write(&first);
-                    let sent = send_rest(&mut upload, &mut read, (&mut source, from), place).await;
+                    let sent = send_rest(&mut upload, &mut read, &mut source, from, place).await;
                     if let Err(error) = sent {
                         // The store would keep the parts, and somebody would pay for them.
                         drop(upload.abort().await);
@@ -307,7 +307,8 @@ impl Destination {
 async fn send_rest(
     upload: &mut WriteMultipart,
     read: &mut Read,
-    (source, from): (&mut fs::File, &Path),
+    source: &mut fs::File,
+    from: &Path,
     place: &str,
 ) -> Result<(), DestinationError> {
     while let Some(piece) = read.next(source, from).await? {

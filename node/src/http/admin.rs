@@ -134,7 +134,7 @@ pub(super) async fn check_now(app: &App, call: &Call) -> Result<(), Problem> {
 
 /// Reads the call of an admin of `/`, whose body is JSON if it has one.
 pub(super) async fn begin(app: &App, call: &Call, body: Body) -> Result<Incoming, Problem> {
-    let incoming = write::begin(app, call, body, (Action::Govern, &NamespacePath::root())).await?;
+    let incoming = write::begin(app, call, body, Action::Govern, &NamespacePath::root()).await?;
     if !incoming.bytes.is_empty() {
         body::expect_json(call.headers())?;
     }

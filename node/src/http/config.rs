@@ -172,7 +172,7 @@ fn missing(call: &Call, seen: Seen) -> Response<Body> {
 pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::key(target::behind(call.path(), PREFIX))?;
     let expected = negotiate::precondition(call.headers())?;
-    let incoming = write::begin(app, call, body, (Action::Publish, &target.namespace)).await?;
+    let incoming = write::begin(app, call, body, Action::Publish, &target.namespace).await?;
     let command = Command::PutEntry(PutEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),

@@ -86,7 +86,7 @@ async fn violations(app: &App, target: &KeyTarget, value: &ConfigValue) -> Resul
 pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::key(target::behind(call.path(), PREFIX))?;
     let expected = negotiate::precondition(call.headers())?;
-    let incoming = write::begin(app, call, body, (Action::EditDraft, &target.namespace)).await?;
+    let incoming = write::begin(app, call, body, Action::EditDraft, &target.namespace).await?;
     let value = body::parse_value(call, &incoming.bytes)?;
     let violations = violations(app, &target, &value).await?;
     let KeyTarget { namespace, key } = target;
@@ -118,7 +118,7 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
 pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let KeyTarget { namespace, key } = target::key(target::behind(call.path(), PREFIX))?;
     let expected = negotiate::precondition(call.headers())?;
-    let incoming = write::begin(app, call, body, (Action::EditDraft, &namespace)).await?;
+    let incoming = write::begin(app, call, body, Action::EditDraft, &namespace).await?;
     let command = Command::DeleteDraft(DeleteDraft {
         actor: incoming.actor.clone(),
         namespace,

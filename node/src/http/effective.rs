@@ -124,7 +124,7 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
     };
     let after = cursor::decode_key(call)?;
     // Before the values are read: a tag may be older than they are, and then is asked about once more, but never newer.
-    let tag = tag(app, namespace, (limit, after.as_ref()), representation)?;
+    let tag = tag(app, namespace, limit, after.as_ref(), representation)?;
     if negotiate::is_known(call.headers(), &tag) {
         return Ok(marked(reply::not_modified(), &tag, seen));
     }
@@ -142,7 +142,7 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
     let body = super::off_thread(move || {
         let opened = versions.into_iter().map(|version| super::open(&secrets, version));
         let versions = opened.collect::<Result<Vec<_>, _>>()?;
-        render((&versions, &deprecating), (limit, next_cursor), representation)
+        render(&versions, &deprecating, limit, next_cursor, representation)
     });
     let body = body.await??;
     let content_type = HeaderValue::from_static(representation.media_type());
@@ -157,7 +157,8 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
 fn tag(
     app: &App,
     namespace: &NamespacePath,
-    (limit, after): (usize, Option<&ConfigKey>),
+    limit: usize,
+    after: Option<&ConfigKey>,
     representation: ViewRepresentation,
 ) -> Result<Digest, Problem> {
     let state = app.reader.state();
@@ -193,8 +194,10 @@ fn collect(
 }
 
 fn render(
-    (versions, deprecating): (&[Version], &Holding),
-    (limit, next_cursor): (usize, Option<String>),
+    versions: &[Version],
+    deprecating: &Holding,
+    limit: usize,
+    next_cursor: Option<String>,
     representation: ViewRepresentation,
 ) -> Result<Vec<u8>, Problem> {
     let document = || {

@@ -71,7 +71,7 @@ async fn answer(app: SharedApp, route: &'static Route, observed: Observed, reque
     // Waiting for a change is not work: it has a bound of its own.
     let limit = limits::REQUEST_TIME.time() + poll::longest_wait(route, &uri);
     let mut waited = Duration::ZERO;
-    let handled = handle(&app, route, observed.trace().clone(), (request, &mut waited));
+    let handled = handle(&app, route, observed.trace().clone(), request, &mut waited);
     let work = AssertUnwindSafe(handled).catch_unwind();
     let answer = match tokio::time::timeout(limit, work).await {
         Ok(Ok(answer)) => answer,
@@ -130,7 +130,8 @@ async fn handle(
     app: &App,
     route: &'static Route,
     trace: Trace,
-    (request, waited): (Request<Body>, &mut Duration),
+    request: Request<Body>,
+    waited: &mut Duration,
 ) -> Result<Response<Body>, Problem> {
     check_header(request.headers())?;
     let (head, body) = request.into_parts();

@@ -25,7 +25,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 
 /// 200 if it was in force already, 202 with the request that others decide.
 pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let incoming = write::begin(app, call, body, (Action::Govern, &NamespacePath::root())).await?;
+    let incoming = write::begin(app, call, body, Action::Govern, &NamespacePath::root()).await?;
     body::expect_json(call.headers())?;
     let identity: Identity = body::parse_json(&incoming.bytes)?;
     let command = Command::SetIdentity(SetIdentity {

@@ -34,7 +34,7 @@ pub async fn issue(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     body::expect_json(call.headers())?;
     let asked: IssueKeyBody = body::parse_json(&bytes)?;
     let (text, record) = made(call, asked)?;
-    let incoming = write::begin(app, call, Body::from(bytes), (Action::Govern, &place(&record))).await?;
+    let incoming = write::begin(app, call, Body::from(bytes), Action::Govern, &place(&record)).await?;
     if app.authenticator.has_file_key(&record.name) {
         let detail = format!("the nodes know a key {} by a file; give another name", record.name);
         return Err(Problem::new(ProblemType::Conflict, detail).field("name"));
@@ -120,7 +120,7 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 pub async fn revoke(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let name = call.path().strip_prefix(PREFIX).unwrap_or("");
     let record = find(app, name).await?;
-    let incoming = write::begin(app, call, body, (Action::Govern, &place(&record))).await?;
+    let incoming = write::begin(app, call, body, Action::Govern, &place(&record)).await?;
     let command = Command::RevokeApiKey(RevokeApiKey {
         actor: incoming.actor.clone(),
         name: record.name,

@@ -80,7 +80,7 @@ pub async fn create(app: &App, call: &Call, body: Body) -> Result<Response<Body>
     let bytes = body::read(call, body).await?;
     body::expect_json(call.headers())?;
     let CreateNamespaceBody { path, settings } = body::parse_json(&bytes)?;
-    let incoming = write::begin(app, call, Body::from(bytes), (Action::Govern, &path)).await?;
+    let incoming = write::begin(app, call, Body::from(bytes), Action::Govern, &path).await?;
     let accepted = put(app, incoming, &path, settings, Some(0)).await?;
     let location = HeaderValue::try_from(format!("{PREFIX}{path}"));
     let mut response = written(accepted, StatusCode::CREATED)?;
@@ -95,7 +95,7 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     let (path, part) = named(call)?;
     let expected = negotiate::expected_revision(call.headers())?;
     let dry_run = call.flag("dryRun")?;
-    let incoming = write::begin(app, call, body, (Action::Govern, &path)).await?;
+    let incoming = write::begin(app, call, body, Action::Govern, &path).await?;
     body::expect_json(call.headers())?;
     let (settings, expected) = match part {
         Part::Whole => (body::parse_json(&incoming.bytes)?, expected),
@@ -177,7 +177,7 @@ pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>
             .limit("a path without a part"));
     }
     let expected_revision = negotiate::expected_revision(call.headers())?;
-    let incoming = write::begin(app, call, body, (Action::DeleteNamespace, &path)).await?;
+    let incoming = write::begin(app, call, body, Action::DeleteNamespace, &path).await?;
     let command = Command::DeleteNamespace(DeleteNamespace {
         actor: incoming.actor.clone(),
         path,

@@ -21,7 +21,7 @@ const PREFIX: &str = "/api/v1/rollback";
 /// The key is in the path.
 pub async fn roll_back(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::key(target::behind(call.path(), PREFIX))?;
-    let incoming = write::begin(app, call, body, (Action::Rollback, &target.namespace)).await?;
+    let incoming = write::begin(app, call, body, Action::Rollback, &target.namespace).await?;
     body::expect_json(call.headers())?;
     let asked: RollbackBody = body::parse_json(&incoming.bytes)?;
     propose(app, incoming, target, asked).await
@@ -37,7 +37,7 @@ pub async fn roll_back_named(app: &App, call: &Call, body: Body) -> Result<Respo
         to_version,
         comment,
     } = body::parse_json(&bytes)?;
-    let incoming = write::begin(app, call, Body::from(bytes), (Action::Rollback, &namespace)).await?;
+    let incoming = write::begin(app, call, Body::from(bytes), Action::Rollback, &namespace).await?;
     let asked = RollbackBody { to_version, comment };
     propose(app, incoming, KeyTarget { namespace, key }, asked).await
 }

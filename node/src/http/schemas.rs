@@ -53,7 +53,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let path = target::namespace(target::behind(call.path(), PREFIX))?;
     let expected_revision = negotiate::expected_revision(call.headers())?;
-    let incoming = write::begin(app, call, body, (Action::Govern, &path)).await?;
+    let incoming = write::begin(app, call, body, Action::Govern, &path).await?;
     body::expect_json(call.headers())?;
     let text = std::str::from_utf8(&incoming.bytes)
         .map_err(|_| Problem::new(ProblemType::InvalidBody, "the body is not UTF-8").field("body"))?;

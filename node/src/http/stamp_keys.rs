@@ -27,7 +27,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 
 /// 200 if the very key is there already, 202 with the request that another admin decides.
 pub async fn add(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let incoming = write::begin(app, call, body, (Action::Govern, &NamespacePath::root())).await?;
+    let incoming = write::begin(app, call, body, Action::Govern, &NamespacePath::root()).await?;
     body::expect_json(call.headers())?;
     let key: StampKey = body::parse_json(&incoming.bytes)?;
     let command = Command::AddStampKey(AddStampKey {

@@ -60,7 +60,8 @@ pub async fn begin(
     app: &App,
     call: &Call,
     body: Body,
-    (action, namespace): (Action, &NamespacePath),
+    action: Action,
+    namespace: &NamespacePath,
 ) -> Result<Incoming, Problem> {
     let (caller, actor) = (call.actor()?, call.actor_with_address()?);
     let check = || check(&app.reader.state().namespaces(), caller, (action, namespace));

@@ -22,7 +22,8 @@ impl Parts {
     pub(super) fn serve(
         &self,
         sockets: Sockets,
-        (options, tls): (&NodeOptions, Option<NodeCertificate>),
+        options: &NodeOptions,
+        tls: Option<NodeCertificate>,
         speaker: Speaker,
     ) -> Result<(), StartError> {
         let listener = |name, socket, tls, router| Listener {

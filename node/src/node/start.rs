@@ -42,7 +42,7 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     let known_peers = peers.clone();
     let remembered = OwnMemory::read(&mut log, &mut state_machine).await;
     let remembered = remembered.map_err(|error| StartError::Raft(error.to_string()))?;
-    let raft = build_raft(&options, &speaker, (log.clone(), state_machine), peers.clone()).await?;
+    let raft = build_raft(&options, &speaker, log.clone(), state_machine, peers.clone()).await?;
     let volume = Volume {
         reader,
         identity,
@@ -60,7 +60,7 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     if let ApiKeySource::Folder(folder) = &options.api_keys {
         parts.api_keys.load(folder).await;
     }
-    parts.serve(sockets, (&options, tls), speaker)?;
+    parts.serve(sockets, &options, tls, speaker)?;
     parts.run_in_background(&options);
     if remembered.check(&known_peers).await? {
         parts.ballot.open();
@@ -112,7 +112,8 @@ fn check_cluster(expected: &ClusterId, store: &Store) -> Result<(), StartError> 
 async fn build_raft(
     options: &NodeOptions,
     speaker: &Speaker,
-    (log, state_machine): (LogStore, StateMachine),
+    log: LogStore,
+    state_machine: StateMachine,
     peers: Peers,
 ) -> Result<Raft, StartError> {
     let config = raft::config(options.cluster_id.as_str(), options.keep_log_entries, options.pace)?;

@@ -85,7 +85,7 @@ impl Membership {
         loop {
             let tried = match leader(&self.inner.raft) {
                 Some((id, _)) if id == *self.inner.raft.node_id() => self.change_here(ask, &by).await,
-                Some((id, member)) => self.change_there((id, &member), ask, &by).await,
+                Some((id, member)) => self.change_there(id, &member, ask, &by).await,
                 None => Err(MembershipError::NoLeader),
             };
             match tried {
@@ -97,7 +97,8 @@ impl Membership {
 
     async fn change_there(
         &self,
-        (id, member): (NodeId, &Member),
+        id: NodeId,
+        member: &Member,
         ask: &MembershipAsk,
         by: &str,
     ) -> Result<Changed, MembershipError> {

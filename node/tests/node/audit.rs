@@ -38,7 +38,7 @@ async fn site() -> Cluster {
     publish(&cluster, &courier, "request-1", "colour", "\"blue\"").await;
     let secret = cluster
         .stamper
-        .submit("request-2", "ada", ("secret", "codename"), "\"x\"");
+        .submit("request-2", "ada", "secret", "codename", "\"x\"");
     courier.submit(&secret).await.expect("ada may submit");
     publish(&cluster, &courier, "request-3", "shape", "\"round\"").await;
     cluster

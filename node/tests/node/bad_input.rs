@@ -295,7 +295,7 @@ async fn a_client_that_sends_before_it_listens_hears_why_it_was_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_couriers_bodies_are_checked_too() {
     let cluster = site().await;
-    let body = cluster.stamper.submit("request-1", "ada", (APPS, "colour"), "1");
+    let body = cluster.stamper.submit("request-1", "ada", APPS, "colour", "1");
     let valid = serde_json::to_value(&body).expect("commands serialise");
     let mut unknown = valid.clone();
     unknown["surprise"] = 1.into();

@@ -239,7 +239,7 @@ impl Cluster {
     }
 
     /// Nodes that start from now on run `program`, and have `variable` too.
-    pub(crate) fn run_from_now_on(&mut self, program: &Path, (variable, value): (&'static str, &str)) {
+    pub(crate) fn run_from_now_on(&mut self, program: &Path, variable: &'static str, value: &str) {
         program.clone_into(&mut self.program);
         self.settings.environment.push((variable, value.to_owned()));
     }

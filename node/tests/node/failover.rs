@@ -142,7 +142,7 @@ async fn a_follower_that_is_told_to_stop_does_not_wait_for_the_rest_of_a_snapsho
         wire::encode_snapshot_manifest(&manifest),
     ];
     let frames = futures::stream::iter(begin.map(Frame::new)).chain(futures::stream::pending());
-    let mut connections = connections(&cluster, (id, leader), follower).await;
+    let mut connections = connections(&cluster, id, leader, follower).await;
     let sending = tokio::spawn(async move { connections.snapshot.snapshot(frames).await.map(drop) });
     eventually("the snapshot begins", async || {
         let log = cluster.log(follower);
@@ -216,7 +216,7 @@ async fn without_a_quorum_writes_are_refused_and_stale_reads_served() {
     assert_eq!(alive.status, 200, "liveness never depends on a quorum");
     let refused = cluster
         .courier(survivor)
-        .submit(&cluster.stamper.submit("late", "ada", ("apps", "colour"), "1"))
+        .submit(&cluster.stamper.submit("late", "ada", "apps", "colour", "1"))
         .await;
     let error = refused.expect_err("nothing can be committed");
     assert!(error.is_transient(), "{error}");

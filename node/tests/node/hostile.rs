@@ -88,7 +88,7 @@ impl Table {
         });
     }
 
-    fn put(&mut self, what: &str, (media_type, body): (&str, &[u8]), expected: (u16, &'static str, &'static str)) {
+    fn put(&mut self, what: &str, media_type: &str, body: &[u8], expected: (u16, &'static str, &'static str)) {
         let headers = format!("content-type: {media_type}\r\n");
         self.line(what, ("PUT", COLOUR), &headers, body, expected);
     }
@@ -110,42 +110,34 @@ fn values(table: &mut Table) {
     let mebibyte = 1 << 20;
     table.put(
         "a body one byte too large",
-        (JSON, &vec![b'1'; 2 * mebibyte + 1]),
+        JSON,
+        &vec![b'1'; 2 * mebibyte + 1],
         too_large,
     );
-    table.put(
-        "a number of fifty megabytes",
-        (JSON, &vec![b'1'; 50_000_000]),
-        too_large,
-    );
+    table.put("a number of fifty megabytes", JSON, &vec![b'1'; 50_000_000], too_large);
     table.put(
         "a value one byte too large",
-        ("text/plain", &vec![b'x'; mebibyte + 1]),
+        "text/plain",
+        &vec![b'x'; mebibyte + 1],
         (413, "too-large", "value"),
     );
-    table.put("a long number", (JSON, &vec![b'1'; mebibyte]), invalid);
+    table.put("a long number", JSON, &vec![b'1'; mebibyte], invalid);
     let deep = |levels| ["[".repeat(levels), "]".repeat(levels)].concat().into_bytes();
-    table.put(
-        "a value of 129 levels",
-        (JSON, &deep(129)),
-        (400, "invalid-body", "body"),
-    );
+    table.put("a value of 129 levels", JSON, &deep(129), (400, "invalid-body", "body"));
     table.put(
         "a value of a million levels",
-        (JSON, &deep(1_000_000)),
+        JSON,
+        &deep(1_000_000),
         (400, "invalid-body", "body"),
     );
     let wide = format!("[{}0]", "0,".repeat(1_000_000));
-    table.put(
-        "a million elements",
-        (JSON, wide.as_bytes()),
-        (413, "too-large", "value"),
-    );
+    table.put("a million elements", JSON, wide.as_bytes(), (413, "too-large", "value"));
     let members: Vec<String> = (0..130_000).map(|number| format!("\"k{number}\":0")).collect();
     let members = format!("{{{}}}", members.join(","));
     table.put(
         "a hundred thousand members",
-        (JSON, members.as_bytes()),
+        JSON,
+        members.as_bytes(),
         (413, "too-large", "value"),
     );
     for text in [
@@ -167,18 +159,20 @@ fn values(table: &mut Table) {
         "1 2",
         "{\"a\":1}garbage",
     ] {
-        table.put(text, (JSON, text.as_bytes()), invalid);
+        table.put(text, JSON, text.as_bytes(), invalid);
     }
     table.put(
         "text that is not UTF-8",
-        ("text/plain", b"\xc0\xae"),
+        "text/plain",
+        b"\xc0\xae",
         (400, "invalid-body", "body"),
     );
     let unsupported = (415, "unsupported-media-type", "Content-Type");
-    table.put("YAML", ("application/yaml", b"a: &a [*a, *a]"), unsupported);
+    table.put("YAML", "application/yaml", b"a: &a [*a, *a]", unsupported);
     table.put(
         "XML",
-        ("application/xml", b"<!DOCTYPE a [<!ENTITY b \"c\">]><a>&b;</a>"),
+        "application/xml",
+        b"<!DOCTYPE a [<!ENTITY b \"c\">]><a>&b;</a>",
         unsupported,
     );
     table.line("no media type", ("PUT", COLOUR), "", b"x", unsupported);

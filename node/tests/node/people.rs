@@ -93,7 +93,7 @@ impl Stamper {
     }
 
     /// A request by `who` to put `json` under `key` of the namespace that the object `namespace_ref` declares.
-    pub(crate) fn submit(&self, id: &str, who: &str, (namespace_ref, key): (&str, &str), json: &str) -> SubmitRequest {
+    pub(crate) fn submit(&self, id: &str, who: &str, namespace_ref: &str, key: &str, json: &str) -> SubmitRequest {
         let spec = RequestSpec {
             namespace_ref: namespace_ref.to_owned(),
             key: ConfigKey::parse(key).expect("a valid key"),

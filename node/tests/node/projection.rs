@@ -55,7 +55,7 @@ async fn the_courier_sees_every_change_and_how_a_namespace_stands() {
     publish(&cluster, &courier, "request-1", "colour", "\"blue\"").await;
     let submission = cluster
         .stamper
-        .submit("request-2", "ada", (crate::workflow::APPS, "size"), "1");
+        .submit("request-2", "ada", crate::workflow::APPS, "size", "1");
     courier.submit(&submission).await.expect("ada may submit");
     let mut told = Vec::new();
     while told.len() < 4 {

@@ -125,7 +125,7 @@ async fn a_backup_is_restored_into_a_new_cluster_that_tells_old_readers_what_the
     declare_apps(&old).await;
     let courier = old.courier_for_all();
     publish(&old, &courier, "published", "colour", "\"blue\"").await;
-    let open = old.stamper.submit("open", "ada", (APPS, "size"), "\"large\"");
+    let open = old.stamper.submit("open", "ada", APPS, "size", "\"large\"");
     request_of(courier.submit(&open).await.expect("ada may submit").outcome);
     let large = "x".repeat(32 << 10);
     for number in 0..20 {

@@ -93,7 +93,7 @@ async fn expired_and_foreign_certificates_are_refused_and_counted() {
 }
 
 /// Connections to the node `to`, as the node `from` with the certificate of node `certificate`.
-pub(crate) async fn connections(cluster: &Cluster, (from, certificate): (u64, u8), to: u8) -> MemberClients {
+pub(crate) async fn connections(cluster: &Cluster, from: u64, certificate: u8, to: u8) -> MemberClients {
     let folder = TlsFolder {
         path: cluster.path(&format!("tls-{certificate}")),
         name: "tls".to_owned(),
@@ -111,7 +111,7 @@ pub(crate) async fn connections(cluster: &Cluster, (from, certificate): (u64, u8
 
 /// Asks node 0 for its report, as the node `from` with the certificate of node `certificate`.
 async fn call(cluster: &Cluster, from: u64, certificate: u8) -> Result<(), String> {
-    let mut clients = connections(cluster, (from, certificate), 0).await;
+    let mut clients = connections(cluster, from, certificate, 0).await;
     let answer = clients.control.report(Frame::default()).await;
     answer.map(drop).map_err(|status| status.message().to_owned())
 }

@@ -20,7 +20,7 @@ const NEW_COMMANDS: &str = "confman_apply_duration_seconds_count{command=\"next-
 
 /// Stops one node after the other and starts it as `program`.
 async fn roll(cluster: &mut Cluster, program: &Path, rollback_window: &str) {
-    cluster.run_from_now_on(program, (WINDOW, rollback_window));
+    cluster.run_from_now_on(program, WINDOW, rollback_window);
     for node in 0..3 {
         assert!(cluster.process(node).stop("-TERM").await.success(), "node {node} stops");
         cluster.start_node(node);
@@ -79,7 +79,7 @@ async fn a_cluster_is_upgraded_under_load_and_goes_back_until_its_version_is_rai
     expect_versions(&cluster, 2, 2).await;
 
     assert!(cluster.process(2).stop("-TERM").await.success());
-    cluster.run_from_now_on(this, (WINDOW, "0"));
+    cluster.run_from_now_on(this, WINDOW, "0");
     let said = cluster.log(2).len();
     cluster.start_node(2);
     let refused = refusal(&mut cluster, 2, said).await;
@@ -99,7 +99,7 @@ async fn a_cluster_is_upgraded_under_load_and_goes_back_until_its_version_is_rai
     .await;
 
     cluster.kill(2);
-    cluster.run_from_now_on(&next, (WINDOW, "0"));
+    cluster.run_from_now_on(&next, WINDOW, "0");
     cluster.start_node(2);
     cluster.wait_ready(2).await;
     let written = writer.stop().await;

@@ -275,7 +275,7 @@ async fn requests(cluster: &Cluster) -> CourierClient {
     ] {
         let submission = cluster
             .stamper
-            .submit(id, who, (APPS, if id == "r3" { "colour" } else { id }), json);
+            .submit(id, who, APPS, if id == "r3" { "colour" } else { id }, json);
         let submitted = courier.submit(&submission).await.expect("editors may submit");
         if id == "r2" {
             let request = request_of(submitted.outcome);

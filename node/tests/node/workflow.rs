@@ -38,7 +38,7 @@ pub(crate) async fn publish(
     json: &str,
 ) -> (PublishRequest, u64) {
     let submitted = courier
-        .submit(&cluster.stamper.submit(id, "ada", (APPS, key), json))
+        .submit(&cluster.stamper.submit(id, "ada", APPS, key, json))
         .await;
     let request = request_of(submitted.expect("ada may submit").outcome);
     let review = cluster.stamper.review(&request, "bob", Decision::Approve);
@@ -87,7 +87,7 @@ async fn a_request_is_submitted_approved_and_read_from_every_node() {
 
     // Every write goes to a follower, which forwards it.
     let courier = cluster.courier(followers[0]);
-    let submission = cluster.stamper.submit("request-1", "ada", (APPS, "rate-limit"), "1000");
+    let submission = cluster.stamper.submit("request-1", "ada", APPS, "rate-limit", "1000");
     let submitted = courier.submit(&submission).await.expect("ada may submit");
     let request = request_of(submitted.outcome.clone());
     assert_eq!(request.state, RequestState::PendingReview);
@@ -148,7 +148,7 @@ async fn a_list_of_large_requests_comes_in_several_pages() {
     let ids: Vec<_> = (0..40).map(|number| format!("request-{number:02}")).collect();
     for id in &ids {
         let submitted = courier
-            .submit(&cluster.stamper.submit(id, "ada", (APPS, id), &json))
+            .submit(&cluster.stamper.submit(id, "ada", APPS, id, &json))
             .await;
         submitted.expect("ada may submit");
     }

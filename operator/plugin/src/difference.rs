@@ -69,7 +69,7 @@ async fn whole(connection: &Connection, object: &PublishRequest) -> Result<Strin
     };
     let before = match base {
         0 => None,
-        version => Some(published(connection, &namespace, (&spec.key, version)).await?),
+        version => Some(published(connection, &namespace, &spec.key, version).await?),
     };
     Ok(changes::whole(before.as_ref(), spec.value.as_ref()))
 }
@@ -78,7 +78,8 @@ async fn whole(connection: &Connection, object: &PublishRequest) -> Result<Strin
 async fn published(
     connection: &Connection,
     namespace: &ConfigNamespace,
-    (key, version): (&ConfigKey, u64),
+    key: &ConfigKey,
+    version: u64,
 ) -> Result<ConfigValue, Failure> {
     let unreadable = |error: &dyn std::error::Error| Kind::Fault.because(format!("the value cannot be read: {error}"));
     let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| unreadable(&error))?;

@@ -56,7 +56,7 @@ pub(crate) async fn wait(
     look: impl Fn(&PublishRequest) -> Option<Result<String, Failure>>,
 ) -> Result<Told<PublishRequest>, Failure> {
     let advice = format!("explain {name}");
-    follow(connection, (name, &advice), timeout, |object| match look(object) {
+    follow(connection, name, &advice, timeout, |object| match look(object) {
         Some(answer) => ControlFlow::Break(answer),
         None => ControlFlow::Continue(standing(object)),
     })
@@ -67,7 +67,8 @@ pub(crate) async fn wait(
 /// takes so long.
 pub(crate) async fn follow<K>(
     connection: &Connection,
-    (name, advice): (&str, &str),
+    name: &str,
+    advice: &str,
     timeout: Option<Duration>,
     look: impl Fn(&K) -> Look,
 ) -> Result<Told<K>, Failure>
@@ -129,7 +130,7 @@ pub(crate) fn of_refusals(refused: &[RefusedReview], reviews: &[Review], reviewe
 }
 
 /// What came of a review, given how many steps were recorded `before` it.
-pub(crate) fn of_review(object: &PublishRequest, (reviewer, decision): (&str, Decision), before: usize) -> Look {
+pub(crate) fn of_review(object: &PublishRequest, reviewer: &str, decision: Decision, before: usize) -> Look {
     let Some(status) = &object.status else {
         return ControlFlow::Continue(standing(object));
     };
@@ -234,7 +235,7 @@ mod tests {
                 "message": "bob is no publisher", "reviewedAt": "2026-01-02T03:04:05Z"});
             example(&json!({"state": "PendingReview", "reviews": [review], "refusedReviews": [refused]})).0
         };
-        let look = |time: &str| of_review(&at(time), ("bob", Decision::Approve), 0);
+        let look = |time: &str| of_review(&at(time), "bob", Decision::Approve, 0);
         let refusal = Kind::Refused.because("the cluster does not count it: bob is no publisher");
         assert_eq!(look("2026-01-02T03:04:05Z"), ControlFlow::Break(Err(refusal)));
         assert!(

@@ -152,9 +152,9 @@ pub(super) async fn on_review(admission: &Admission, request: &Request<'_>) -> A
         if before == Some(review) {
             continue;
         }
-        let decision = check_review(admission, request, &old, (review, before)).await?;
+        let decision = check_review(admission, request, &old, review, before).await?;
         let signed = admission.signer.sign(
-            statement(admission, request, &old, (review, decision)).await?,
+            statement(admission, request, &old, review, decision).await?,
             request.dry_run,
         )?;
         patch.push(Add::new(
@@ -170,7 +170,8 @@ async fn check_review(
     admission: &Admission,
     request: &Request<'_>,
     object: &Object,
-    (review, before): (&Review, Option<&Review>),
+    review: &Review,
+    before: Option<&Review>,
 ) -> Result<Decision, Denied> {
     let user = &request.user_info;
     if review.reviewer != user.username {
@@ -258,7 +259,8 @@ async fn statement(
     admission: &Admission,
     request: &Request<'_>,
     object: &Object,
-    (review, decision): (&Review, Decision),
+    review: &Review,
+    decision: Decision,
 ) -> Result<ReviewStatement, Denied> {
     let digest = Digest::parse(&review.reviewed_digest)
         .map_err(|error| Denied::invalid(format!("status.reviews: reviewedDigest: {error}")))?;

@@ -67,7 +67,7 @@ pub async fn serve(
         .with_state(admission);
     let closing = CancellationToken::new();
     let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS.into()));
-    let accepting = accept(listener, certificate, router, (&connections, &closing));
+    let accepting = accept(listener, certificate, router, &connections, &closing);
     let left = async {
         stop.cancelled().await;
         tokio::time::sleep(STILL_ROUTED).await;
@@ -90,7 +90,8 @@ async fn accept(
     listener: TcpListener,
     certificate: ServingCertificate,
     router: Router,
-    (connections, closing): (&Arc<Semaphore>, &CancellationToken),
+    connections: &Arc<Semaphore>,
+    closing: &CancellationToken,
 ) {
     loop {
         let stream = match listener.accept().await {

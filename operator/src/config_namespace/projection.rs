@@ -33,7 +33,7 @@ pub(super) async fn project(
         return Ok(None);
     }
     let api = Api::<ConfigMap>::namespaced(context.client.clone(), &object.namespace().unwrap_or_default());
-    let result = Box::pin(project_all(object, (&api, courier), context)).await;
+    let result = Box::pin(project_all(object, &api, courier, context)).await;
     if let Err(Error::Kubernetes { source, .. }) = &result
         && let kube::Error::Api(answer) = source.as_ref()
         && answer.code == 403
@@ -51,7 +51,8 @@ pub(super) async fn project(
 
 async fn project_all(
     object: &ConfigNamespace,
-    (api, courier): (&Api<ConfigMap>, &CourierClient),
+    api: &Api<ConfigMap>,
+    courier: &CourierClient,
     context: &Context,
 ) -> Result<Option<Wanted>, Error> {
     remove_others(object, api).await?;
@@ -83,7 +84,7 @@ async fn project_all(
             present => present,
         };
         match plan::plan(object, name, &files, present.as_ref()) {
-            Ok(write) => execute(object, write, (api, context)).await?,
+            Ok(write) => execute(object, write, api, context).await?,
             Err(trouble) => troubles.push(trouble),
         }
     }
@@ -160,11 +161,7 @@ async fn is_orphan(object: &ConfigNamespace, present: &ConfigMap, context: &Cont
     Ok(found.is_none())
 }
 
-async fn execute(
-    object: &ConfigNamespace,
-    write: Write,
-    (api, context): (&Api<ConfigMap>, &Context),
-) -> Result<(), Error> {
+async fn execute(object: &ConfigNamespace, write: Write, api: &Api<ConfigMap>, context: &Context) -> Result<(), Error> {
     let params = PostParams {
         field_manager: Some(FIELD_MANAGER.to_owned()),
         ..PostParams::default()

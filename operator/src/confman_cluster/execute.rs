@@ -165,7 +165,7 @@ impl Secrets {
 
     async fn make_nodes_certificates(&self, observed: &Observed) -> Result<(), Error> {
         let hosts = tls::managed_hosts(&observed.cluster);
-        let data = leaves::of_nodes(&self.authority().await?, &self.cluster_id()?, (&observed.nodes, &hosts))?;
+        let data = leaves::of_nodes(&self.authority().await?, &self.cluster_id()?, &observed.nodes, &hosts)?;
         let mut secret = self.leaves(self.names.nodes_secret(), data);
         if !hosts.is_empty() {
             let annotations = secret.annotations_mut();

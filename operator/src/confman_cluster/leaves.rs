@@ -43,7 +43,8 @@ fn files(pod: &str) -> [String; 2] {
 pub(super) fn of_nodes(
     authority: &Authority,
     cluster_id: &ClusterId,
-    (nodes, hosts): (&[NodeAddress], &[String]),
+    nodes: &[NodeAddress],
+    hosts: &[String],
 ) -> Result<Entries, CertificateError> {
     let mut entries = vec![(CA.to_owned(), authority.certificate_pem().to_owned())];
     let uri = format!("spiffe://confman.io/{cluster_id}/node");

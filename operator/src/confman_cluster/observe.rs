@@ -188,7 +188,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     observed.silent = context.silences.note(&uid, &observed.answers);
     observed.lost = lost::observe(&observed, context).await?;
     let issuer = context.token_issuers.get(&context.client).await;
-    observed.due = due(&observed, (issuer.as_ref(), context.chooses_ids().await?), context);
+    observed.due = due(&observed, issuer.as_ref(), context.chooses_ids().await?, context);
     let others = foreign_children(&observed, context).await?;
     observed.taken.extend(others);
     if !observed.is_bootstrapped() {
@@ -219,7 +219,8 @@ pub(super) fn replicas(set: &StatefulSet) -> usize {
 /// The objects of the cluster as they should be, unless they are as they were applied a moment ago.
 fn due(
     observed: &Observed,
-    (token_issuer, chooses_ids): (Option<&TokenIssuer>, bool),
+    token_issuer: Option<&TokenIssuer>,
+    chooses_ids: bool,
     context: &Context,
 ) -> Option<Vec<DynamicObject>> {
     let (cluster, set) = (&observed.cluster, observed.stateful_set.as_ref());

@@ -58,7 +58,7 @@ pub(super) fn status(
     let exists = observed.is_bootstrapped() || done.initialised;
     let leader = leader(&observed.answers);
     let refused = governed.and_then(|governed| governed.refused.as_ref());
-    let mut wanted = conditions_of(observed, plan, (done, refused));
+    let mut wanted = conditions_of(observed, plan, done, refused);
     let at = Timestamp::from_millis(now.0.as_millisecond());
     wanted.extend(backup::condition(&observed.cluster, &observed.answers, at));
     wanted.extend(recovery::refused(observed));
@@ -112,11 +112,7 @@ pub(super) async fn write(
     report::status(&api, cluster, cluster.status.as_ref(), status).await
 }
 
-fn conditions_of(
-    observed: &Observed,
-    plan: &Plan,
-    (done, governance): (&Done, Option<&(String, String)>),
-) -> Vec<Wanted> {
+fn conditions_of(observed: &Observed, plan: &Plan, done: &Done, governance: Option<&(String, String)>) -> Vec<Wanted> {
     if let Some((reason, message)) = &done.stuck {
         let mut wanted = conditions::stalled(reason, message);
         wanted.push(available(observed));

@@ -210,7 +210,7 @@ pub(super) async fn write(
     let namespace = seen.namespace().unwrap_or_default();
     // The answer of the API server is not parsed further than the watch is: it may be too deep.
     let api = Api::<SeenRequest>::namespaced(context.client.clone(), &namespace);
-    report::status_since(&api, seen, read, (old, status)).await
+    report::status_since(&api, seen, read, old, status).await
 }
 
 /// The status of an object that nobody can read. Always the same one: what is there already cannot be read either, and a

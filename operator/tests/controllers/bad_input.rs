@@ -204,7 +204,7 @@ async fn a_path_that_names_a_key_is_no_config_namespace() {
 #[tokio::test(flavor = "multi_thread")]
 async fn wrong_fields_are_named() {
     let world = World::serving(1).await;
-    let by = |spec: &_, name| world.stamper.requester("any", (&world.namespace, name), spec, "ada");
+    let by = |spec: &_, name| world.stamper.requester("any", &world.namespace, name, spec, "ada");
     let mut two = request_spec("v1");
     two.requested_by = Some(by(&request_spec("v1"), "two"));
     two.value = Some(json!(1));

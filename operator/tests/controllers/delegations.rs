@@ -57,7 +57,7 @@ async fn agree(world: &World, reviewer: &str) {
     let id = waiting.uid().expect("it is stored");
     let review = world
         .stamper
-        .agreement((&id, &id), &pending.expect("it is shown"), reviewer);
+        .agreement(&id, &id, &pending.expect("it is shown"), reviewer);
     let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review}]);
     let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));
     let api = world.api::<ConfmanCluster>();

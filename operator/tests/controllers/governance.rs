@@ -31,7 +31,7 @@ async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
 
     let api = world.api::<ConfigNamespace>();
     let (cluster_id, uid) = (world.cluster_id().await, waiting.uid().expect("it is stored"));
-    let review = |reviewer: &str| world.stamper.agreement((&cluster_id, &uid), &pending, reviewer);
+    let review = |reviewer: &str| world.stamper.agreement(&cluster_id, &uid, &pending, reviewer);
     for reviewer in ["platform", "deputy"] {
         let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review(reviewer)}]);
         let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));

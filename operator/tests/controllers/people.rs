@@ -70,7 +70,8 @@ impl Stamper {
     pub(crate) fn requester(
         &self,
         cluster_id: &str,
-        (namespace, name): (&str, &str),
+        namespace: &str,
+        name: &str,
         spec: &PublishRequestSpec,
         username: &str,
     ) -> RequestedBy {
@@ -107,12 +108,7 @@ impl Stamper {
     }
 
     /// A stamped approval of the looser governance that the object `uid` waits for.
-    pub(crate) fn agreement(
-        &self,
-        (cluster_id, uid): (&str, &str),
-        pending: &PendingGovernance,
-        username: &str,
-    ) -> Value {
+    pub(crate) fn agreement(&self, cluster_id: &str, uid: &str, pending: &PendingGovernance, username: &str) -> Value {
         let digest = &pending.digest;
         let statement = ReviewStatement {
             cluster_id: id(cluster_id),

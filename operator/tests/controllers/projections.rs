@@ -146,7 +146,7 @@ async fn values_that_are_too_many_for_a_config_map_are_reported_and_never_cut() 
         let mut spec = request_spec(&large);
         spec.key = format!("large-{number}");
         let name = spec.key.clone();
-        spec.requested_by = Some(world.stamper.requester(&id, (&world.namespace, &name), &spec, "ada"));
+        spec.requested_by = Some(world.stamper.requester(&id, &world.namespace, &name, &spec, "ada"));
         world.create_request_of(&name, spec).await.expect("it can be made");
         world.wait_state(&name, "PendingReview").await;
         let reviewed = world.review(&name, "bob", Decision::Approve).await;

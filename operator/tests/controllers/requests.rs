@@ -166,7 +166,7 @@ async fn a_request_waits_for_its_namespace() {
     let mut spec = crate::world::request_spec("v1");
     spec.namespace_ref.name = "later".to_owned();
     let id = world.cluster_id().await;
-    spec.requested_by = Some(world.stamper.requester(&id, (&world.namespace, "early"), &spec, "ada"));
+    spec.requested_by = Some(world.stamper.requester(&id, &world.namespace, "early", &spec, "ada"));
     world.create_request_of("early", spec).await.expect("it can be made");
     let message = world.wait_reason("early", "NamespaceMissing").await;
     assert!(

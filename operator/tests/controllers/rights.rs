@@ -51,7 +51,7 @@ pub(crate) async fn let_in(client: &Client, namespace: &str) {
 
 /// Lets the operator of `from` keep clusters in `namespace`.
 pub(crate) async fn let_in_from(client: &Client, namespace: &str, from: &str) {
-    bind(client, (namespace, from), ("ClusterRole", HOST)).await;
+    bind(client, namespace, from, "ClusterRole", HOST).await;
 }
 
 /// Leaves the operator of `namespace` no other Secrets there than `secrets`.
@@ -71,7 +71,7 @@ pub(crate) async fn withhold_secrets(client: &Client, namespace: &str, secrets: 
     let role: Role = serde_json::from_value(json!({"metadata": {"name": "narrow"}, "rules": rules})).expect("a role");
     let api = Api::namespaced(client.clone(), namespace);
     api.create(&PostParams::default(), &role).await.expect("it can be made");
-    bind(client, (namespace, namespace), ("Role", "narrow")).await;
+    bind(client, namespace, namespace, "Role", "narrow").await;
     let bindings = Api::<RoleBinding>::namespaced(client.clone(), namespace);
     let unbound = bindings
         .delete(&format!("{HOST}-{namespace}"), &DeleteParams::default())
@@ -80,7 +80,7 @@ pub(crate) async fn withhold_secrets(client: &Client, namespace: &str, secrets: 
 }
 
 /// Gives the operator of `from` a role in `namespace`.
-pub(crate) async fn bind(client: &Client, (namespace, from): (&str, &str), (kind, role): (&str, &str)) {
+pub(crate) async fn bind(client: &Client, namespace: &str, from: &str, kind: &str, role: &str) {
     let binding = json!({"metadata": {"name": format!("{role}-{from}")},
         "subjects": [{"kind": "ServiceAccount", "name": OPERATOR, "namespace": from}],
         "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": kind, "name": role}});

@@ -105,9 +105,7 @@ async fn a_requester_without_a_stamp_of_admission_gets_nowhere() {
     world.wait_reason("bare", "NotStamped").await;
 
     // A stamp of ada's, with another name written over it.
-    let mut by = world
-        .stamper
-        .requester(&id, (&world.namespace, "renamed"), &spec, "ada");
+    let mut by = world.stamper.requester(&id, &world.namespace, "renamed", &spec, "ada");
     by.username = "platform".to_owned();
     spec.requested_by = Some(by);
     world
@@ -117,9 +115,7 @@ async fn a_requester_without_a_stamp_of_admission_gets_nowhere() {
     world.wait_reason("renamed", "InvalidStamp").await;
 
     // A stamp of ada's on other content.
-    let by = world
-        .stamper
-        .requester(&id, (&world.namespace, "changed"), &spec, "ada");
+    let by = world.stamper.requester(&id, &world.namespace, "changed", &spec, "ada");
     let mut changed = crate::world::request_spec("something else");
     changed.requested_by = Some(by);
     world

@@ -117,8 +117,10 @@ async fn a_secret_that_the_operator_may_not_read_is_told_with_the_command_that_l
     made.expect("it can be made");
     rights::bind(
         &world.client,
-        (&world.namespace, &world.namespace),
-        ("ClusterRole", rights::READER),
+        &world.namespace,
+        &world.namespace,
+        "ClusterRole",
+        rights::READER,
     )
     .await;
     world.wait_namespace("payments", "Ready").await;

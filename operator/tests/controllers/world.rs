@@ -330,7 +330,7 @@ impl World {
     /// The request `name` that `requester` makes, stamped as admission does.
     pub(crate) async fn ask(&self, name: &str, requester: &str, mut spec: PublishRequestSpec) -> PublishRequest {
         let id = self.cluster_id().await;
-        spec.requested_by = Some(self.stamper.requester(&id, (&self.namespace, name), &spec, requester));
+        spec.requested_by = Some(self.stamper.requester(&id, &self.namespace, name, &spec, requester));
         self.create_request_of(name, spec).await.expect("it can be made")
     }
 

@@ -12,10 +12,10 @@ pub(super) fn check(operations: &[&Operation], changes: &[Change]) -> Vec<Violat
         let Outcome::Seen { live, index } = &operation.outcome else {
             continue;
         };
-        check_content(operation, (live.as_ref(), *index), changes, &mut violations);
+        check_content(operation, live.as_ref(), *index, changes, &mut violations);
         check_future(operation, live.as_ref(), operations, &mut violations);
         if operation.action == Action::Read {
-            check_age(operation, live.as_ref(), (operations, changes), &mut violations);
+            check_age(operation, live.as_ref(), operations, changes, &mut violations);
         }
     }
     violations
@@ -24,7 +24,8 @@ pub(super) fn check(operations: &[&Operation], changes: &[Change]) -> Vec<Violat
 /// What was seen is what the key had at the index that the answer names, or later.
 fn check_content(
     operation: &Operation,
-    (live, index): (Option<&Live>, u64),
+    live: Option<&Live>,
+    index: u64,
     changes: &[Change],
     violations: &mut Vec<Violation>,
 ) {
@@ -70,7 +71,8 @@ fn check_future(
 fn check_age(
     operation: &Operation,
     live: Option<&Live>,
-    (operations, changes): (&[&Operation], &[Change]),
+    operations: &[&Operation],
+    changes: &[Change],
     violations: &mut Vec<Violation>,
 ) {
     // A key that is not there is as new as its newest deletion that may have been done by then.

@@ -47,7 +47,7 @@ impl Client {
         settings: &NamespaceSettings,
         expected: Option<u64>,
     ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
-        self.set_part((namespace, WHOLE), settings, expected).await
+        self.set_part(namespace, WHOLE, settings, expected).await
     }
 
     /// Deletes an empty namespace. `expected`: its revision.
@@ -69,8 +69,7 @@ impl Client {
         roles: RoleAssignments,
         expected: Option<u64>,
     ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
-        self.set_part((namespace, "roles"), &RolesView { roles }, expected)
-            .await
+        self.set_part(namespace, "roles", &RolesView { roles }, expected).await
     }
 
     /// The workflow of a namespace: a namespace without one of its own has none in it.
@@ -85,7 +84,7 @@ impl Client {
         workflow: Option<Workflow>,
         expected: Option<u64>,
     ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
-        self.set_part((namespace, "workflow"), &WorkflowView { workflow }, expected)
+        self.set_part(namespace, "workflow", &WorkflowView { workflow }, expected)
             .await
     }
 
@@ -101,7 +100,7 @@ impl Client {
         schema: Option<SchemaBinding>,
         expected: Option<u64>,
     ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
-        self.set_part((namespace, "schema"), &SchemaBindingView { schema }, expected)
+        self.set_part(namespace, "schema", &SchemaBindingView { schema }, expected)
             .await
     }
 
@@ -129,7 +128,7 @@ impl Client {
         expected: Option<u64>,
     ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
         let status = Vec::new();
-        self.set_part((namespace, "webhooks"), &WebhooksView { webhooks, status }, expected)
+        self.set_part(namespace, "webhooks", &WebhooksView { webhooks, status }, expected)
             .await
     }
 
@@ -160,7 +159,8 @@ impl Client {
 
     async fn set_part(
         &self,
-        (namespace, name): (&NamespacePath, &'static str),
+        namespace: &NamespacePath,
+        name: &'static str,
         part: &impl Serialize,
         expected: Option<u64>,
     ) -> Result<Governed<NamespaceWrittenView>, ClientError> {

@@ -97,7 +97,7 @@ impl Client {
         index: u64,
         wait: Duration,
     ) -> Result<Waited<ConfigValueView>, ClientError> {
-        self.wait(value_path(namespace, key), self.fresh(), (index, wait)).await
+        self.wait(value_path(namespace, key), self.fresh(), index, wait).await
     }
 
     /// Likewise, until a key of a namespace has changed. A change answers the first page of its keys.
@@ -109,14 +109,15 @@ impl Client {
         wait: Duration,
     ) -> Result<Waited<Page<KeyView>>, ClientError> {
         let query = filter.narrow(self.fresh());
-        self.wait(path("config", namespace), query, (index, wait)).await
+        self.wait(path("config", namespace), query, index, wait).await
     }
 
     async fn wait<T: DeserializeOwned>(
         &self,
         path: String,
         query: Query,
-        (index, wait): (u64, Duration),
+        index: u64,
+        wait: Duration,
     ) -> Result<Waited<T>, ClientError> {
         let query = query
             .with("wait", Some(format!("{}ms", wait.as_millis())))

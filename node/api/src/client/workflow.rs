@@ -21,7 +21,7 @@ impl Client {
         digest: Digest,
         comment: Option<&str>,
     ) -> Result<PublishRequestView, ClientError> {
-        self.decide(id, "approve", (Some(digest), comment)).await
+        self.decide(id, "approve", Some(digest), comment).await
     }
 
     /// Publishes an approved request whose content has this digest, where a publisher does that.
@@ -31,7 +31,7 @@ impl Client {
         digest: Digest,
         comment: Option<&str>,
     ) -> Result<PublishRequestView, ClientError> {
-        self.decide(id, "publish", (Some(digest), comment)).await
+        self.decide(id, "publish", Some(digest), comment).await
     }
 
     /// Says no to a request: to whatever its content is, or only if that has this digest.
@@ -41,7 +41,7 @@ impl Client {
         digest: Option<Digest>,
         comment: Option<&str>,
     ) -> Result<PublishRequestView, ClientError> {
-        self.decide(id, "reject", (digest, comment)).await
+        self.decide(id, "reject", digest, comment).await
     }
 
     /// Takes a request back: whatever its content is, or only if that has this digest.
@@ -51,14 +51,15 @@ impl Client {
         digest: Option<Digest>,
         comment: Option<&str>,
     ) -> Result<PublishRequestView, ClientError> {
-        self.decide(id, "withdraw", (digest, comment)).await
+        self.decide(id, "withdraw", digest, comment).await
     }
 
     async fn decide(
         &self,
         id: &RequestId,
         action: &str,
-        (digest, comment): (Option<Digest>, Option<&str>),
+        digest: Option<Digest>,
+        comment: Option<&str>,
     ) -> Result<PublishRequestView, ClientError> {
         let body = DecisionBody {
             digest,

@@ -43,7 +43,7 @@ impl Client {
         value: NewValue,
         expected: Precondition,
     ) -> Result<WrittenView, ClientError> {
-        let call = self.write_new("config", (namespace, key), value);
+        let call = self.write_new("config", namespace, key, value);
         self.change(&call.expecting(expected)).await
     }
 
@@ -78,7 +78,7 @@ impl Client {
         value: NewValue,
         expected: Precondition,
     ) -> Result<DraftWrittenView, ClientError> {
-        let call = self.write_new("drafts", (namespace, key), value);
+        let call = self.write_new("drafts", namespace, key, value);
         self.change(&call.expecting(expected)).await
     }
 
@@ -110,7 +110,7 @@ impl Client {
         read_json(response, Effect::Write).await.map(RolledBack::Live)
     }
 
-    fn write_new(&self, resource: &str, (namespace, key): (&NamespacePath, &ConfigKey), value: NewValue) -> Call {
+    fn write_new(&self, resource: &str, namespace: &NamespacePath, key: &ConfigKey, value: NewValue) -> Call {
         let (media_type, query, body) = match value {
             NewValue::Json(json) => (JSON, "", json.get().as_bytes().to_vec()),
             NewValue::Text(text) => ("text/plain", "", text.into_bytes()),

@@ -24,5 +24,5 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &AddStampKe
         return Ok(Accepted::unchanged(Outcome::StampKeyRegistered { key_id }));
     }
     let change = GovernanceChange::StampKey(command.key.clone());
-    governing::ask(context, Journal::new(context), (&caller, &lineage), change)
+    governing::ask(context, Journal::new(context), &caller, &lineage, change)
 }

@@ -39,7 +39,7 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEn
             key: command.key.clone(),
             meta: command.meta.clone(),
         };
-        return governing::ask(context, journal, (&caller, &lineage), change);
+        return governing::ask(context, journal, &caller, &lineage, change);
     }
     let change = enact::describe(context, &mut journal, entry, &command.meta);
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);

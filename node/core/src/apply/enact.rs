@@ -31,7 +31,8 @@ pub(super) struct Enacted {
 pub(super) fn settings<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
-    (namespace, requested_by): (&ConfigNamespace, &Principal),
+    namespace: &ConfigNamespace,
+    requested_by: &Principal,
     change: &SettingsChange,
 ) -> Step<Enacted, V> {
     let lineage = context.lineage(&namespace.path)?;
@@ -67,7 +68,8 @@ pub(super) fn settings<V: StateView>(
 pub(super) fn entry<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
-    (namespace, key): (&ConfigNamespace, &ConfigKey),
+    namespace: &ConfigNamespace,
+    key: &ConfigKey,
     meta: &EntryMeta,
 ) -> Step<Enacted, V> {
     let entry = context.entry(&namespace.path, key)?;
@@ -151,7 +153,8 @@ pub(super) fn identity<V: StateView>(
 pub(super) fn cluster<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
-    (root, requested_by): (&ConfigNamespace, &Principal),
+    root: &ConfigNamespace,
+    requested_by: &Principal,
     change: &ClusterChange,
 ) -> Step<Enacted, V> {
     let (cluster, governance) = (context.cluster()?, &change.governance);

@@ -162,13 +162,13 @@ fn enact<V: StateView>(
     let namespace = lineage.first().ok_or_else(|| not_there(request))?;
     let enacted = match change {
         GovernanceChange::Settings(change) => {
-            enact::settings(context, journal, (namespace, &request.requested_by), change)?
+            enact::settings(context, journal, namespace, &request.requested_by, change)?
         }
-        GovernanceChange::Entry { key, meta } => enact::entry(context, journal, (namespace, key), meta)?,
+        GovernanceChange::Entry { key, meta } => enact::entry(context, journal, namespace, key, meta)?,
         GovernanceChange::Identity(identity) => enact::identity(context, journal, identity)?,
         GovernanceChange::StampKey(key) => enact::stamp_key(context, journal, key)?,
         GovernanceChange::Cluster(change) => {
-            enact::cluster(context, journal, (namespace, &request.requested_by), change)?
+            enact::cluster(context, journal, namespace, &request.requested_by, change)?
         }
     };
     request.state = RequestState::Published;

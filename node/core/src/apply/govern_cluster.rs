@@ -49,7 +49,7 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
     }
     let before = ClusterGovernance::in_force(cluster, present);
     check(wanted, &before, present)?;
-    if says_again(statement.time, wanted, &before, (cluster, present)) {
+    if says_again(statement.time, wanted, &before, cluster, present) {
         Err(Rejection::StaleGovernanceStamp)?;
     }
     let mut journal = Journal::new(context);
@@ -64,9 +64,9 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         loosened: Loosening::attribute(loosened, &asked_before, &caller.names()),
     };
     if !change.loosened.is_empty() {
-        return governing::ask(context, journal, (&caller, &lineage), GovernanceChange::Cluster(change));
+        return governing::ask(context, journal, &caller, &lineage, GovernanceChange::Cluster(change));
     }
-    let enacted = enact::cluster(context, &mut journal, (present, caller.principal()), &change)?;
+    let enacted = enact::cluster(context, &mut journal, present, caller.principal(), &change)?;
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let transition = Transition::new(enacted.action, caller.principal(), &root).by(&caller, groups);
     journal.record(transition.change(enacted.change));
@@ -101,7 +101,8 @@ fn says_again(
     time: Timestamp,
     wanted: &ClusterGovernance,
     before: &ClusterGovernance,
-    (cluster, root): (&ClusterRecord, &ConfigNamespace),
+    cluster: &ClusterRecord,
+    root: &ConfigNamespace,
 ) -> bool {
     let admins = wanted.root_admins != before.root_admins && !governing::is_later(time, root);
     let identity = wanted.identity != before.identity && cluster.identity_set_at.is_some_and(|set_at| time <= set_at);

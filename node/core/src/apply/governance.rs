@@ -114,7 +114,8 @@ fn check_labels(labels: &BTreeMap<String, String>) -> Result<(), Rejection> {
 pub(super) fn check_new_schema<V: StateView>(
     context: &Context<'_, V>,
     actor: &Actor,
-    (before, governance): (Option<&Governance>, &Governance),
+    before: Option<&Governance>,
+    governance: &Governance,
 ) -> Step<(), V> {
     if let Some(reference) = governance.newly_bound(before)
         && !may(each(&context.lineage(&reference.path)?), actor, Action::ReadPublished)

@@ -63,9 +63,9 @@ pub(super) fn create<V: StateView>(
             "{detail}; create it as its ancestors are, then ask for this"
         )))?;
     }
-    governance::check_new_schema(context, actor, (None, governance))?;
+    governance::check_new_schema(context, actor, None, governance)?;
     let below = context.view.namespaces_below(wanted.path).map_err(Stop::Fault)?;
-    check_children(context, wanted, (actor, parent), &below)?;
+    check_children(context, wanted, actor, parent, &below)?;
     check_past(context, wanted, ancestors, &below)?;
     let groups = granting_groups(actor, Action::Govern, ancestors);
     let transition = Transition::new(AuditAction::NamespaceCreated, wanted.caller.principal(), wanted.path)
@@ -134,7 +134,8 @@ fn check_past<V: StateView>(
 fn check_children<V: StateView>(
     context: &Context<'_, V>,
     wanted: &Wanted<'_>,
-    (actor, parent): (&Actor, &ConfigNamespace),
+    actor: &Actor,
+    parent: &ConfigNamespace,
     below: &Lineage,
 ) -> Step<(), V> {
     let Some(first) = below.first() else {
@@ -178,7 +179,7 @@ pub(super) fn update<V: StateView>(
         )?;
     }
     let before = &present.settings.governance;
-    governance::check_new_schema(context, actor, (Some(before), governance))?;
+    governance::check_new_schema(context, actor, Some(before), governance)?;
     let mut journal = Journal::new(context);
     let last = present.governance_request.as_ref();
     let asked_before = replace_pending(context, &mut journal, last, wanted.caller)?;
@@ -192,7 +193,7 @@ pub(super) fn update<V: StateView>(
             loosens: Loosening::in_a_line(&loosened),
             loosened: Loosening::attribute(loosened, &asked_before, &wanted.caller.names()),
         });
-        return ask(context, journal, (wanted.caller, lineage), change);
+        return ask(context, journal, wanted.caller, lineage, change);
     }
     let groups = granting_groups(actor, Action::Govern, lineage);
     let transition = Transition::new(AuditAction::NamespaceUpdated, wanted.caller.principal(), wanted.path)
@@ -244,7 +245,8 @@ pub(super) fn put(journal: &mut Journal, namespace: ConfigNamespace) {
 pub(super) fn ask<V: StateView>(
     context: &Context<'_, V>,
     mut journal: Journal,
-    (caller, lineage): (&Caller, &Lineage),
+    caller: &Caller,
+    lineage: &Lineage,
     change: GovernanceChange,
 ) -> Step<Accepted, V> {
     let present = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;

@@ -81,7 +81,7 @@ pub(super) fn publish<V: StateView>(
         path: new.namespace.clone(),
         revision: context.at.index,
     });
-    drop_draft(context, journal, (new.namespace, new.key, head.digest))?;
+    drop_draft(context, journal, new.namespace, new.key, head.digest)?;
     Ok(head)
 }
 
@@ -121,7 +121,9 @@ fn drop_old_versions<V: StateView>(
 fn drop_draft<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
-    (namespace, key, published): (&NamespacePath, &ConfigKey, Option<Digest>),
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    published: Option<Digest>,
 ) -> Step<(), V> {
     let draft = context.view.draft(namespace, key).map_err(Stop::Fault)?;
     if draft.is_some_and(|draft| Some(draft.value.digest()) == published) {

@@ -41,7 +41,7 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &SetIdentit
         return Ok(journal.accept(Outcome::IdentitySet));
     }
     let change = GovernanceChange::Identity(command.identity.clone());
-    governing::ask(context, Journal::new(context), (&caller, &lineage), change)
+    governing::ask(context, Journal::new(context), &caller, &lineage, change)
 }
 
 /// Refuses an identity by which no admin of `/` is a person any more: nobody could agree to another one.

@@ -169,7 +169,8 @@ impl Delivery {
     pub(super) fn due(
         namespace: &NamespacePath,
         target: &TargetName,
-        (event, event_id): (WebhookEvent, &str),
+        event: WebhookEvent,
+        event_id: &str,
         at: Timestamp,
     ) -> Self {
         let depth = namespace.segments().count();

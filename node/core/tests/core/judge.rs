@@ -69,7 +69,7 @@ impl Judge {
             Command::SubmitRequest(command) => self.submitted(command),
             Command::PutDraft(command) => self.drafted(command),
             Command::DeleteDraft(command) => {
-                self.may((&command.actor, Role::Editor), &command.namespace);
+                self.may(&command.actor, Role::Editor, &command.namespace);
                 self.keys.draft_gone(&place(&command.namespace, &command.key));
             }
             Command::OpenRequest(command) => {
@@ -95,7 +95,7 @@ impl Judge {
                 may_publish = true;
             }
             Command::DescribeEntry(command) => {
-                self.may((&command.actor, Role::Admin), &command.namespace);
+                self.may(&command.actor, Role::Admin, &command.namespace);
                 let place = place(&command.namespace, &command.key);
                 assert!(
                     self.keys.only_tightens(&place, &command.meta),
@@ -151,7 +151,7 @@ impl Judge {
     }
 
     fn drafted(&mut self, command: &PutDraft) {
-        self.may((&command.actor, Role::Editor), &command.namespace);
+        self.may(&command.actor, Role::Editor, &command.namespace);
         self.keys.drafted(
             place(&command.namespace, &command.key),
             command.value.clone(),
@@ -178,11 +178,11 @@ impl Judge {
         );
         let workflow = self.rights.workflow(namespace.as_str());
         assert!(!workflow.require_approval, "approval was required in {namespace}");
-        self.may((by, Role::Publisher), namespace);
+        self.may(by, Role::Publisher, namespace);
     }
 
     /// Fails unless `who` has at least this role.
-    fn may(&self, (who, least): (&Actor, Role), namespace: &NamespacePath) {
+    fn may(&self, who: &Actor, least: Role, namespace: &NamespacePath) {
         let rank = self.rights.rank(namespace.as_str(), who);
         assert!(rank >= Some(least), "{:?} is no {least} in {namespace}", who.principal);
     }

@@ -157,7 +157,7 @@ pub(super) fn review(reviewer: &str, request: &PublishRequest, digest: Digest) -
 }
 
 /// What tells a repeat of this call; reviews carry none, since they may be repeated anyway.
-pub(super) fn call_of(command: &Command, (client, call): (u64, u64)) -> Option<Idempotency> {
+pub(super) fn call_of(command: &Command, client: u64, call: u64) -> Option<Idempotency> {
     if matches!(command, Command::ApproveRequest(_) | Command::InitialiseCluster(_)) {
         return None;
     }

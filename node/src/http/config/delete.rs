@@ -15,7 +15,7 @@ use super::PREFIX;
 pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::key(target::behind(call.path(), PREFIX))?;
     let expected = negotiate::precondition(call.headers())?;
-    let incoming = write::begin(app, call, body, (Action::Publish, &target.namespace)).await?;
+    let incoming = write::begin(app, call, body, Action::Publish, &target.namespace).await?;
     let command = Command::DeleteEntry(DeleteEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),

@@ -44,7 +44,7 @@ pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Bod
             .limit("…/{key}:meta")
     })?;
     let target = target::key(path)?;
-    let incoming = write::begin(app, call, body, (Action::Govern, &target.namespace)).await?;
+    let incoming = write::begin(app, call, body, Action::Govern, &target.namespace).await?;
     let changes: MetaPatch = body::parse_json(&incoming.bytes)?;
     for _ in 0..MOST_TRIES {
         // What the body does not name must stay as it is, also where another node has just changed it.

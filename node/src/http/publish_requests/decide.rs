@@ -47,7 +47,7 @@ pub async fn decide(app: &App, call: &Call, body: Body) -> Result<Response<Body>
     })?;
     let request = find(app, &id).await?;
     // What a person may do with a request they can see is for the rules: the requester withdraws without a role.
-    let incoming = write::begin(app, call, body, (Action::ReadPublished, &request.namespace)).await?;
+    let incoming = write::begin(app, call, body, Action::ReadPublished, &request.namespace).await?;
     let given: DecisionBody = if incoming.bytes.is_empty() {
         DecisionBody::default()
     } else {

@@ -38,7 +38,7 @@ pub(super) async fn run(client: Client, mut queue: mpsc::Receiver<Job>, stop: Ca
                 let broken = CancellationToken::new();
                 // Each ends the other: reading sets `broken`, writing closes the sending half of the stream.
                 let reading = read(answers, &unanswered, &broken);
-                let writing = write(frames, &mut queue, (&mut jobs, &unanswered), &broken);
+                let writing = write(frames, &mut queue, &mut jobs, &unanswered, &broken);
                 tokio::select! {
                     _ = futures::future::join(reading, writing) => {}
                     () = stop.cancelled() => return,
@@ -131,7 +131,8 @@ fn frames_worth(jobs: &[Job]) -> usize {
 async fn write(
     frames: mpsc::Sender<Frame>,
     queue: &mut mpsc::Receiver<Job>,
-    (jobs, unanswered): (&mut Vec<Job>, &Unanswered),
+    jobs: &mut Vec<Job>,
+    unanswered: &Unanswered,
     broken: &CancellationToken,
 ) {
     loop {

@@ -101,10 +101,7 @@ impl Content {
 }
 
 /// Appends entries from and up to these indexes, of this term; the answer comes when they are durable.
-async fn append(
-    store: &mut Store,
-    (first, last, term): (u64, u64, u64),
-) -> OneshotReceiverOf<TypeConfig, io::Result<()>> {
+async fn append(store: &mut Store, first: u64, last: u64, term: u64) -> OneshotReceiverOf<TypeConfig, io::Result<()>> {
     let entries: Vec<Entry> = (first..=last).map(|index| Entry::new_blank(id(term, index))).collect();
     let (flushed, done) = TypeConfig::oneshot();
     let appended = store.log.append(entries, IOFlushed::signal(flushed)).await;
@@ -115,11 +112,11 @@ async fn append(
 async fn run(store: &mut Store, call: Call) {
     match call {
         Call::Append(first, last, term) => {
-            let durable = append(store, (first, last, term)).await;
+            let durable = append(store, first, last, term).await;
             durable.await.expect("an answer").expect("durable entries");
         }
         Call::AppendCommitted(first, last, term) => {
-            let durable = append(store, (first, last, term)).await;
+            let durable = append(store, first, last, term).await;
             store.log.save_committed(Some(id(term, last))).await.expect("noted");
             durable.await.expect("an answer").expect("durable entries");
         }

@@ -120,7 +120,7 @@ mod tests {
     use crate::samples::{path, request};
     use crate::test_store::{open, write};
 
-    fn put(store: &Store, (id, at): (&str, &str), state: RequestState, submitted: u64) {
+    fn put(store: &Store, id: &str, at: &str, state: RequestState, submitted: u64) {
         let request = PublishRequest {
             namespace: path(at),
             ..request(id, state, submitted)
@@ -167,23 +167,23 @@ mod tests {
             ("r3", "/a-b", 300),
             ("r4", "/a", 301),
         ] {
-            put(&store, (id, at), pending, index);
+            put(&store, id, at, pending, index);
         }
         let all = |below, only_open| page(&store, (below, only_open), None, (9, 9)).0;
         assert_eq!(all("/", false), ["r4", "r3", "r2", "r1"]);
         assert_eq!(all("/a", false), ["r4", "r2", "r1"]);
         assert_eq!(all("/a/b", true), ["r2"]);
-        put(&store, ("r2", "/a/b"), RequestState::Approved, 2);
+        put(&store, "r2", "/a/b", RequestState::Approved, 2);
         assert_eq!(
             all("/a", true),
             ["r4", "r2", "r1"],
             "what waits for a publisher is open"
         );
-        put(&store, ("r2", "/a/b"), RequestState::Published, 2);
+        put(&store, "r2", "/a/b", RequestState::Published, 2);
         assert_eq!(all("/a", true), ["r4", "r1"]);
         assert_eq!(all("/", true), ["r4", "r3", "r1"]);
         assert_eq!(all("/a", false), ["r4", "r2", "r1"]);
-        put(&store, ("r5", "/a"), RequestState::Published, 400);
+        put(&store, "r5", "/a", RequestState::Published, 400);
         assert_eq!(all("/a", true), ["r4", "r1"], "what begins as published never was open");
     }
 
@@ -192,9 +192,9 @@ mod tests {
         let (_folder, store) = store();
         for index in 1..=4 {
             let id = format!("r{index}");
-            put(&store, (&id, "/a"), RequestState::PendingReview, index);
+            put(&store, &id, "/a", RequestState::PendingReview, index);
         }
-        put(&store, ("hidden", "/a"), RequestState::PendingReview, 5);
+        put(&store, "hidden", "/a", RequestState::PendingReview, 5);
         let (first, next) = page(&store, ("/a", false), None, (3, 2));
         assert_eq!(first, ["r4"], "one of the two that were looked at is not shown");
         let (second, next) = page(&store, ("/a", false), next.as_ref(), (2, 99));

@@ -85,11 +85,7 @@ fn audit(at: &str, index: u64, seq: u32) -> Change {
 }
 
 /// Live versions of `/a` that begin with a prefix, after a key, and where they go on.
-fn listed_live(
-    store: &Store,
-    (prefix, after): (&str, Option<&str>),
-    room: &mut Room,
-) -> (Vec<Version>, Option<String>) {
+fn listed_live(store: &Store, prefix: &str, after: Option<&str>, room: &mut Room) -> (Vec<Version>, Option<String>) {
     let (namespace, after, mut items) = (path("/a"), after.map(key), Vec::new());
     let range = LiveRange {
         namespace: &namespace,
@@ -113,7 +109,7 @@ fn live_values_are_listed_by_prefix_in_pages() {
     }
     write(&store, 3, vec![delete("/a", "A_TWO", 1)]);
     let names = |prefix: &str, after: Option<&str>, limit| {
-        let (items, next) = listed_live(&store, (prefix, after), &mut Room::for_items(limit));
+        let (items, next) = listed_live(&store, prefix, after, &mut Room::for_items(limit));
         let names: Vec<String> = items.iter().map(|version| version.key.to_string()).collect();
         (names, next)
     };
@@ -139,7 +135,7 @@ fn live_value_is_the_last_published_however_large() {
             .expect("a read")
             .expect("a version");
         assert_eq!(*live, version("/a", "K", number, value));
-        let (listed, _) = listed_live(&store, ("", None), &mut Room::for_items(9));
+        let (listed, _) = listed_live(&store, "", None, &mut Room::for_items(9));
         assert_eq!(listed, [Version::clone(&live)]);
     }
     write(&store, 4, vec![delete("/a", "K", 3)]);
@@ -157,11 +153,11 @@ fn page_ends_when_its_bytes_are_used_up_and_what_is_left_is_for_the_next_scan() 
         items: 9,
         bytes: LARGE_VALUE_BYTES * 3 / 2,
     };
-    let (listed, next) = listed_live(&store, ("", None), &mut room);
+    let (listed, next) = listed_live(&store, "", None, &mut room);
     assert_eq!((listed.len(), next.as_deref()), (2, Some("B")));
     assert!(room.is_used_up());
     let mut room = Room::for_items(9);
-    let (listed, next) = listed_live(&store, ("", next.as_deref()), &mut room);
+    let (listed, next) = listed_live(&store, "", next.as_deref(), &mut room);
     assert_eq!((listed.len(), next), (1, None));
     assert_eq!(room.items, 8);
     assert!((1..=Room::BYTES - LARGE_VALUE_BYTES).contains(&room.bytes));

@@ -116,7 +116,7 @@ async fn run_request(connection: &Connection, consent: &Consent, decision: Decis
             return Err(Kind::Refused.because("nothing was decided"));
         }
     }
-    decide(connection, &object, (decision, &digest), &consent.remark).await
+    decide(connection, &object, decision, &digest, &consent.remark).await
 }
 
 /// Nobody agrees to what they were not shown. `how` it can be read.
@@ -178,7 +178,8 @@ fn is_confirmed(decision: Decision, name: &str, digest: &str) -> Result<bool, Fa
 pub(crate) async fn decide(
     connection: &Connection,
     object: &PublishRequest,
-    (decision, digest): (Decision, &str),
+    decision: Decision,
+    digest: &str,
     remark: &Remark,
 ) -> Result<(), Failure> {
     let name = object.name_any();
@@ -193,8 +194,8 @@ pub(crate) async fn decide(
         recorded(&write_review(connection, (&name, "/status/digest"), reviews, said, remark).await?)
     };
     let (advice, timeout) = (format!("explain {name}"), Some(remark.patience.timeout));
-    let told = verdict::follow(connection, (&name, &advice), timeout, |now| {
-        verdict::of_review(now, (&person.name, decision), before)
+    let told = verdict::follow(connection, &name, &advice, timeout, |now| {
+        verdict::of_review(now, &person.name, decision, before)
     })
     .await?;
     connection

@@ -34,7 +34,8 @@ pub(crate) async fn run(connection: &Connection, args: &Withdraw) -> Result<(), 
     decide(
         connection,
         &object,
-        (Decision::Withdraw, &digest_of(&object)),
+        Decision::Withdraw,
+        &digest_of(&object),
         &args.remark,
     )
     .await

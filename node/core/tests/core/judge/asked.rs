@@ -61,7 +61,7 @@ impl Judge {
     }
 
     pub(super) fn rolled_back(&mut self, command: &RollBackEntry, outcome: &Outcome) {
-        self.may((&command.actor, Role::Publisher), &command.namespace);
+        self.may(&command.actor, Role::Publisher, &command.namespace);
         let spec = RequestSpec {
             operation: Operation::Rollback,
             value: None,
@@ -77,7 +77,7 @@ impl Judge {
 
     fn ask(&mut self, id: &str, (namespace, spec): (&NamespacePath, &RequestSpec), actor: &Actor) {
         let at = namespace.as_str();
-        self.may((actor, Role::Editor), namespace);
+        self.may(actor, Role::Editor, namespace);
         let place = place(namespace, &spec.key);
         let login = actor.principal.clone();
         let mut hands: BTreeSet<_> = spec.on_behalf_of.iter().map(|name| login_of(name)).collect();
@@ -128,14 +128,14 @@ impl Judge {
         asked.approvals.push(approver);
         let asked = &self.asked[id];
         let waits = asked.is_manual || self.rights.is_manual(asked.namespace.as_str());
-        self.decided((id, request(outcome)), published, waits);
+        self.decided(id, request(outcome), published, waits);
     }
 
     pub(super) fn published_by_hand(&mut self, review: &ReviewRequest, outcome: &Outcome, published: &[&Version]) {
         let by = self.reviewer(review, Decision::Publish);
         let id = review.request_id.as_str();
-        self.may((&by, Role::Publisher), &self.asked[id].namespace);
-        self.decided((id, request(outcome)), published, false);
+        self.may(&by, Role::Publisher, &self.asked[id].namespace);
+        self.decided(id, request(outcome), published, false);
     }
 
     /// Who reviewed an open request, having seen just what was asked for.
@@ -173,7 +173,7 @@ impl Judge {
     }
 
     /// Fails unless the request is now as what is known of it says; `waits` for somebody to publish it.
-    fn decided(&mut self, (id, request): (&str, &PublishRequest), published: &[&Version], waits: bool) {
+    fn decided(&mut self, id: &str, request: &PublishRequest, published: &[&Version], waits: bool) {
         let asked = &self.asked[id];
         let now = self.rights.required(asked.namespace.as_str(), &asked.requester);
         let required = asked.required.max(now);

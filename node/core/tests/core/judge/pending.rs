@@ -97,7 +97,7 @@ impl Judge {
         };
         let approver = &review.actor;
         assert_ne!(approver.principal, by, "another one agreed");
-        self.may((approver, Role::Admin), &NamespacePath::root());
+        self.may(approver, Role::Admin, &NamespacePath::root());
         match wanted {
             Wanted::Settings {
                 path,

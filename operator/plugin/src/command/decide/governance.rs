@@ -52,8 +52,8 @@ pub(super) async fn run<K: Governed>(
     .await?;
     let advice = format!("review {address}");
     let timeout = Some(consent.remark.patience.timeout);
-    let told = follow(connection, (name, &advice), timeout, |now: &K| {
-        verdict(now, &person, (decision, digest))
+    let told = follow(connection, name, &advice, timeout, |now: &K| {
+        verdict(now, &person, decision, digest)
     })
     .await?;
     let output = connection.options.output;
@@ -61,7 +61,7 @@ pub(super) async fn run<K: Governed>(
 }
 
 /// What came of the review of `digest` by `person`.
-fn verdict<K: Governed>(object: &K, person: &Person, (decision, digest): (Decision, &str)) -> Look {
+fn verdict<K: Governed>(object: &K, person: &Person, decision: Decision, digest: &str) -> Look {
     let address = object.address();
     let standing = object.standing();
     if let Some(pending) = standing.pending.filter(|pending| pending.digest == digest) {
