@@ -65,8 +65,8 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     if remembered.check(&known_peers).await? {
         parts.ballot.open();
     } else {
-        let storage = (parts.raft.clone(), log.clone());
-        let checking = remembered.check_before_voting(storage, known_peers, parts.ballot.clone());
+        let checking =
+            remembered.check_before_voting(parts.raft.clone(), log.clone(), known_peers, parts.ballot.clone());
         let Tasks { tracker, stop } = &parts.background;
         tracker.spawn(stop.clone().run_until_cancelled_owned(checking));
     }

@@ -2,7 +2,7 @@
 //! node has acknowledged since; only others can tell. A member that forgot may not vote: it could elect a leader without
 //! entries that are committed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -62,7 +62,10 @@ pub struct OwnMemory {
     last_index: u64,
     /// Term that it has voted in.
     term: u64,
+    /// Learners too: one of them may lead by now.
     members: BTreeMap<NodeId, Member>,
+    /// One set, or two while the membership changes.
+    voters: Vec<BTreeSet<NodeId>>,
 }
 
 impl OwnMemory {
@@ -84,6 +87,7 @@ impl OwnMemory {
             last_index: last.max(applied).map_or(0, |last| last.index),
             term: vote.map_or(0, |vote| vote.leader_id.term),
             members: membership.nodes().map(|(id, member)| (*id, member.clone())).collect(),
+            voters: membership.membership().get_joint_config().clone(),
         })
     }
 
@@ -96,7 +100,7 @@ impl OwnMemory {
     /// it from its own term, a former leader from the time it led, everybody from the last comparison of the replicas. A leader of a
     /// term that this node has left knows nothing.
     ///
-    /// Nodes of a cluster that starts as a whole are not all there at once, so it asks again until a majority has answered, this node
+    /// Nodes of a cluster that starts as a whole are not all there at once, so it asks again until most voters have answered, this node
     /// included, or five seconds are over. True if a majority has.
     ///
     /// # Errors
@@ -104,11 +108,12 @@ impl OwnMemory {
     pub async fn check(&self, peers: &Peers) -> Result<bool, Forgotten> {
         let give_up = Instant::now() + PATIENCE;
         loop {
-            if self.is_confirmed(&self.ask(peers).await)? {
-                return Ok(true);
-            }
-            if Instant::now() >= give_up {
-                return Ok(false);
+            let answers = self.ask(peers).await;
+            let is_confirmed = self.is_confirmed(peers.speaker().node_id, &answers)?;
+            // The only voter gives its learners time to object: on a newer volume they may vote.
+            let has_heard = !answers.is_empty() || self.members.len() <= 1;
+            if is_confirmed && has_heard || Instant::now() >= give_up {
+                return Ok(is_confirmed);
             }
             tokio::time::sleep(PAUSE).await;
         }
@@ -118,7 +123,8 @@ impl OwnMemory {
     /// votes until it knows that it has forgotten nothing. It stops if it has.
     pub fn check_before_voting(
         mut self,
-        (raft, mut log): (Raft, LogStore),
+        raft: Raft,
+        mut log: LogStore,
         peers: Peers,
         ballot: Ballot,
     ) -> impl Future<Output = ()> + Send + 'static {
@@ -132,7 +138,7 @@ impl OwnMemory {
                     // The log has ended the node.
                     return;
                 }
-                match self.is_confirmed(&answers) {
+                match self.is_confirmed(peers.speaker().node_id, &answers) {
                     Ok(true) => break,
                     Ok(false) => tokio::time::sleep(PAUSE).await,
                     Err(forgotten) => {
@@ -159,26 +165,38 @@ impl OwnMemory {
         let members: BTreeMap<_, _> = members.map(|(id, member)| (*id, member.clone())).collect();
         if !members.is_empty() {
             self.members = members;
+            self.voters
+                .clone_from(metrics.membership_config.membership().get_joint_config());
         }
         Ok(())
     }
 
-    /// What each other member says that answers.
-    async fn ask(&self, peers: &Peers) -> Vec<(Member, HelloResponse)> {
+    /// What is said at the address of each other member, where somebody answers.
+    async fn ask(&self, peers: &Peers) -> BTreeMap<NodeId, HelloResponse> {
         let others = self.members.iter().filter(|(id, _)| **id != peers.speaker().node_id);
-        let answers = others.map(async |(_, member)| {
+        let answers = others.map(async |(id, member)| {
             let answer = ask_who(peers, &member.address, Bytes::new()).await.ok()?;
-            Some((member.clone(), answer))
+            Some((*id, answer))
         });
         futures::future::join_all(answers).await.into_iter().flatten().collect()
     }
 
-    /// True if these answers and this node are a majority.
-    fn is_confirmed(&self, answers: &[(Member, HelloResponse)]) -> Result<bool, Forgotten> {
-        answers
-            .iter()
-            .try_for_each(|(member, answer)| self.compare(member, answer))?;
-        Ok(self.members.is_empty() || answers.len() + 1 > self.members.len() / 2)
+    /// True if those who answered and this node, `own`, are a majority of the voters. Of two sets either will do: the others may have
+    /// ended the change, and need this vote.
+    fn is_confirmed(&self, own: NodeId, answers: &BTreeMap<NodeId, HelloResponse>) -> Result<bool, Forgotten> {
+        for (id, member) in &self.members {
+            answers.get(id).map_or(Ok(()), |answer| self.compare(member, answer))?;
+        }
+        // A node that has taken a member's place speaks for it, or a member that missed the change could never vote. Not while it is empty.
+        let vouches = |id: NodeId| {
+            id == own
+                || answers
+                    .get(&id)
+                    .is_some_and(|answer| answer.node_id == id || !answer.empty)
+        };
+        let has_majority =
+            |voters: &BTreeSet<NodeId>| voters.iter().filter(|id| vouches(**id)).count() > voters.len() / 2;
+        Ok(self.members.is_empty() || self.voters.iter().any(has_majority))
     }
 
     fn compare(&self, member: &Member, answer: &HelloResponse) -> Result<(), Forgotten> {
@@ -196,5 +214,41 @@ impl OwnMemory {
             known,
             own: self.last_index,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether node 1 of four members may vote once the members `answering` have answered.
+    fn may_vote(voters: &[&[NodeId]], answering: &[NodeId]) -> bool {
+        let member = |id| Member {
+            address: format!("node-{id}:7000"),
+        };
+        let memory = OwnMemory {
+            members: (1..=4).map(|id| (id, member(id))).collect(),
+            voters: voters.iter().map(|set| set.iter().copied().collect()).collect(),
+            ..OwnMemory::default()
+        };
+        let answer = |node_id| HelloResponse {
+            node_id,
+            ..HelloResponse::default()
+        };
+        let answers = answering.iter().map(|id| (*id, answer(*id))).collect();
+        memory.is_confirmed(1, &answers).expect("nothing is forgotten")
+    }
+
+    #[test]
+    fn learners_neither_hold_up_a_vote_nor_allow_it() {
+        assert!(may_vote(&[&[1]], &[]));
+        assert!(may_vote(&[&[1, 2, 3]], &[2]));
+        assert!(!may_vote(&[&[1, 2, 3]], &[4]));
+    }
+
+    #[test]
+    fn while_the_membership_changes_a_majority_of_the_new_voters_will_do() {
+        assert!(may_vote(&[&[1, 2, 3], &[1, 2, 4]], &[4]));
+        assert!(!may_vote(&[&[1, 2, 3], &[1, 2, 4]], &[]));
     }
 }

@@ -349,6 +349,9 @@ async fn a_volume_from_an_old_copy_elects_nobody_however_late_the_others_come() 
     let (leader, node, copy) = (cluster.leader().await, cluster.follower().await, cluster.path("copy"));
     let index = copy_and_go_on(&mut cluster, node, &copy).await;
     compare_and_kill_all(&mut cluster, index).await;
+    // The word of an empty node in a member's place counts nothing.
+    std::fs::remove_dir_all(cluster.data_folder(leader)).expect("the folder was there");
+    cluster.start_node(leader);
     start_with(&mut cluster, node, &copy);
     wait_for_no_vote(&cluster, node).await;
     let third = (0..3)
