@@ -77,7 +77,12 @@ impl Parts {
         .max_decoding_message_size(MAX_FRAME_BYTES)
         .max_encoding_message_size(MAX_FRAME_BYTES);
         let bootstrap = BootstrapServer::new(self.bootstrap.clone());
-        let senders = Senders::new(self.raft.clone(), self.freshness.clone(), self.app.metrics.clone());
+        let senders = Senders::new(
+            self.raft.clone(),
+            self.volume.reader.clone(),
+            self.freshness.clone(),
+            self.app.metrics.clone(),
+        );
         let from_members = InterceptedService::new(service, senders);
         let checked = InterceptedService::new(from_members, CheckHeaders::exact(speaker.clone()));
         let asked = InterceptedService::new(bootstrap, CheckHeaders::any_target(speaker));

@@ -133,7 +133,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         vote: Vote,
         snapshot: Snapshot,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let client = &mut self.clients()?.snapshot;
         let offer = Frame::new(wire::encode_snapshot_manifest(snapshot.snapshot.manifest()));
@@ -142,7 +142,10 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         let (frames, reading) = snapshot_frames(vote, snapshot.snapshot, there);
         let sending = client.snapshot(tokio_stream::wrappers::ReceiverStream::new(frames));
         let answer = tokio::select! {
-            answer = sending => answer,
+            // A receiver whose disk hangs still answers keepalives.
+            answer = tokio::time::timeout(option.hard_ttl(), sending) => {
+                answer.map_err(|_| CallError::Broken("the snapshot was not taken in time".to_owned()))?
+            }
             closed = cancel => return Err(StreamingError::Closed(closed)),
         };
         // A local read error shows itself to the receiver as a stream that ends early; ours is the better message.

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use confman_store::StateReader;
 use confman_store::types::NodeId;
 use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver as _;
@@ -27,15 +28,17 @@ const KNOWS_WITHIN: Duration = Duration::from_secs(3);
 #[derive(Clone)]
 pub struct Senders {
     raft: Raft,
+    state: StateReader,
     freshness: Freshness,
     metrics: Metrics,
 }
 
 impl Senders {
     /// Of the cluster that `raft` takes part in.
-    pub fn new(raft: Raft, freshness: Freshness, metrics: Metrics) -> Self {
+    pub fn new(raft: Raft, state: StateReader, freshness: Freshness, metrics: Metrics) -> Self {
         Self {
             raft,
+            state,
             freshness,
             metrics,
         }
@@ -47,6 +50,9 @@ impl Senders {
             Some(host) if is_for_host(leaf, &host) => None,
             Some(host) => Some(format!(
                 "the certificate is not that of node {from}, which is at {host}"
+            )),
+            None if self.state.was_removed(from) => Some(format!(
+                "node {from} is no member: it was removed from the cluster; empty its data folder, so that it can join as a new member"
             )),
             // A node that is behind meets new members first as leaders or candidates: it must not refuse them.
             None if !self.knows_the_members(from) => None,

@@ -18,7 +18,6 @@ use openraft::raft::SnapshotResponse;
 use openraft::{ReadPolicy, Snapshot};
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
-use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::Raft;
@@ -84,7 +83,6 @@ impl Peer for PeerService {
     }
 
     async fn vote(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        self.refuse_removed(request.metadata())?;
         self.check_ballot()?;
         let request = wire::decode_vote_request(request.into_inner().body).map_err(undecodable)?;
         let response = self.raft.vote(request).await.map_err(unavailable)?;
@@ -92,7 +90,6 @@ impl Peer for PeerService {
     }
 
     async fn pre_vote(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        self.refuse_removed(request.metadata())?;
         self.check_ballot()?;
         let request = wire::decode_vote_request(request.into_inner().body).map_err(undecodable)?;
         let response = self.raft.pre_vote(request).await.map_err(unavailable)?;
@@ -178,16 +175,6 @@ impl PeerService {
             .await
             .map_err(unavailable)?;
         Ok(Response::new(Frame::new(wire::encode_vote(&response.vote))))
-    }
-
-    /// Who was removed leads no more, whatever it remembers.
-    fn refuse_removed(&self, metadata: &MetadataMap) -> Result<(), Status> {
-        match sender(metadata) {
-            Some(from) if self.reader.was_removed(from) => Err(Status::permission_denied(format!(
-                "node {from} was removed from the cluster; empty its data folder, so that it can join as a new member"
-            ))),
-            Some(_) | None => Ok(()),
-        }
     }
 
     /// Who may have forgotten something elects nobody.

@@ -137,7 +137,7 @@ async fn a_certificate_is_good_for_its_own_member_until_that_is_removed() {
     cluster.kill(2);
     eventually("the removed member is refused", async || {
         match call(&cluster, third, 2).await {
-            Err(refused) if refused.contains("is no member") => Ok(()),
+            Err(refused) if refused.contains("is no member: it was removed") => Ok(()),
             other => Err(other),
         }
     })
