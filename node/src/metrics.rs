@@ -123,6 +123,11 @@ impl Metrics {
         self.inner.writes.batch(took);
     }
 
+    /// Replicas were found to differ, without a majority for one of them.
+    pub(crate) fn replicas_disputed(&self) {
+        self.inner.raft.disputed_comparisons.inc();
+    }
+
     /// An audit event was made.
     pub(crate) fn audited(&self, action: AuditAction) {
         self.inner.writes.audited(action);

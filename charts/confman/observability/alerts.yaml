@@ -28,6 +28,13 @@ groups:
         annotations:
           summary: The leader reaches no majority of the members; nothing can be written.
           description: docs/observability.md#confmanquorumlost says what to do.
+      - alert: ConfmanReplicasDiffer
+        expr: increase(confman_raft_disputed_comparisons_total[5m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Nodes have come to different states, and too few answer to say which is right. One of them may serve wrong values.
+          description: docs/observability.md#confmanreplicasdiffer says what to do.
       - alert: ConfmanLeaderChangesOften
         expr: increase(confman_raft_leader_changes_total[15m]) > 3
         labels: {severity: warning}

@@ -28,6 +28,7 @@ pub(super) struct RaftMetrics {
     is_leader: Level,
     has_leader: Level,
     leader_changes: Counter,
+    pub(super) disputed_comparisons: Counter,
     term: Level,
     last_log_index: Level,
     committed_index: Level,
@@ -50,6 +51,10 @@ impl RaftMetrics {
             is_leader: register.level("raft_is_leader", "1 on the leader."),
             has_leader: register.level("raft_has_leader", "1 if this node knows a leader."),
             leader_changes: register.counter("raft_leader_changes", "How often another leader became known here."),
+            disputed_comparisons: register.counter(
+                "raft_disputed_comparisons",
+                "How often this node, as leader, found that replicas differ and no majority says which is right.",
+            ),
             term: register.level("raft_term", "Current term."),
             last_log_index: register.level("raft_last_log_index", "Last entry in the log."),
             committed_index: register.level("raft_committed_index", "Last entry known to be committed."),

@@ -37,9 +37,13 @@ impl Parts {
         tracker.spawn(self.app.membership.clone().tend(leading.clone(), stop()));
         let (room, reporter) = (self.app.room.clone(), self.app.reporter.clone());
         tracker.spawn(room.ask_others(reporter, leading.clone(), stop()));
-        let compared = (self.app.reporter.clone(), self.proposer.clone());
+        let comparer = comparison::Comparer {
+            reporter: self.app.reporter.clone(),
+            proposer: self.proposer.clone(),
+            metrics: self.app.metrics.clone(),
+        };
         tracker.spawn(comparison::run(
-            compared,
+            comparer,
             options.compare_interval,
             leading.clone(),
             stop(),

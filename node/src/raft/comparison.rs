@@ -2,7 +2,7 @@
 //! says into the log. A replica that has noted something else stops, the leader too. Its state was damaged, or a rule was
 //! not the same everywhere; either way nobody may read from it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use confman_core::digest::Digest;
@@ -13,15 +13,26 @@ use tokio_util::sync::CancellationToken;
 
 use super::report::Reporter;
 use super::wire::MemberReport;
+use crate::metrics::Metrics;
 use crate::propose::Proposer;
 
+/// What a leader compares with.
+pub struct Comparer {
+    /// Asks the members.
+    pub reporter: Reporter,
+    /// Writes the comparison.
+    pub proposer: Proposer,
+    /// Counts what cannot be decided.
+    pub metrics: Metrics,
+}
+
 /// Has the replicas compared while this node leads, until `stop`.
-pub async fn run(
-    (reporter, proposer): (Reporter, Proposer),
-    interval: Duration,
-    leading: watch::Receiver<bool>,
-    stop: CancellationToken,
-) {
+pub async fn run(comparer: Comparer, interval: Duration, leading: watch::Receiver<bool>, stop: CancellationToken) {
+    let Comparer {
+        reporter,
+        proposer,
+        metrics,
+    } = comparer;
     let mut ticks = tokio::time::interval(interval);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     // True while something was written before the last comparison, which the next one confirms.
@@ -37,8 +48,21 @@ pub async fn run(
             continue;
         }
         let others = reporter.other_voters().await;
+        if !has_majority(&own, &others) {
+            continue;
+        }
+        let agreed = agreed(&own, &others);
+        // Another comparison would replace the hashes, and nobody could tell any more.
+        if agreed.is_none() && differ(&own, &others) {
+            metrics.replicas_disputed();
+            tracing::error!(
+                index = own.checkpoint_index,
+                "replicas differ and no majority says which is right; bring back the members that are away"
+            );
+            continue;
+        }
         let comparison = CompareReplicas {
-            agreed: agreed(&own, &others),
+            agreed,
             kept: reporter.kept(),
         };
         match proposer.propose_here(Command::CompareReplicas(comparison)).await {
@@ -48,21 +72,46 @@ pub async fn run(
     }
 }
 
-/// What a majority of the voters has noted; none if there is no such majority. What several versions of the program wrote is
-/// not compared: the same content may have another form.
-fn agreed(own: &MemberReport, others: &[Option<MemberReport>]) -> Option<Checkpoint> {
-    let voters = others.len() + 1;
+/// How many voters have noted each index, version and hash. What several versions of the program wrote is left out: the same content may
+/// have another form.
+fn tally<'r>(own: &'r MemberReport, others: &'r [Option<MemberReport>]) -> BTreeMap<(u64, &'r str, &'r [u8]), usize> {
     let answers = std::iter::once(own).chain(others.iter().flatten());
-    let mut noted: BTreeMap<(u64, &[u8], &str), usize> = BTreeMap::new();
+    let mut noted = BTreeMap::new();
     for report in answers.filter(|report| report.checkpoint_index > 0 && !report.checkpoint_version.is_empty()) {
         let key = (
             report.checkpoint_index,
-            report.checkpoint_hash.as_slice(),
             report.checkpoint_version.as_str(),
+            report.checkpoint_hash.as_slice(),
         );
         *noted.entry(key).or_default() += 1;
     }
-    let ((index, hash, version), _) = noted.into_iter().find(|(_, members)| *members > voters / 2)?;
+    noted
+}
+
+/// True if most voters have come to the last comparison: before that it is too early to judge it.
+fn has_majority(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
+    let voters = others.len() + 1;
+    let there = others
+        .iter()
+        .flatten()
+        .filter(|other| other.checkpoint_index == own.checkpoint_index);
+    there.count() + 1 > voters / 2
+}
+
+/// True if two voters have come to different states by the same entries.
+fn differ(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
+    let mut seen = BTreeSet::new();
+    tally(own, others)
+        .into_keys()
+        .any(|(index, version, _)| !seen.insert((index, version)))
+}
+
+/// What a majority of the voters has noted; none if there is no such majority.
+fn agreed(own: &MemberReport, others: &[Option<MemberReport>]) -> Option<Checkpoint> {
+    let voters = others.len() + 1;
+    let ((index, version, hash), _) = tally(own, others)
+        .into_iter()
+        .find(|(_, members)| *members > voters / 2)?;
     Some(Checkpoint {
         index,
         hash: Digest::from_bytes(hash.try_into().ok()?),
@@ -117,5 +166,13 @@ mod tests {
         };
         assert_eq!(agreed(&of("1"), &[Some(of("2")), None]), None);
         assert_eq!(agreed(&of(""), &[Some(of("")), Some(of(""))]), None, "several wrote it");
+    }
+
+    #[test]
+    fn a_member_that_lags_or_is_away_does_not_differ() {
+        let own = report(7, b"one");
+        assert!(differ(&own, &[Some(report(7, b"other")), None]));
+        assert!(!differ(&own, &[Some(report(5, b"other")), None]));
+        assert!(!differ(&own, &[Some(own.clone()), None]));
     }
 }

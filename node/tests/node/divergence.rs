@@ -1,6 +1,7 @@
 //! A replica whose state is another than everybody else's stops and says so.
 
 use std::path::Path;
+use std::process::ExitStatus;
 
 use confman_core::proposal::Command;
 use confman_core::value::ConfigValue;
@@ -65,37 +66,45 @@ async fn damage(folder: &Path) -> bool {
     true
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_replica_with_another_state_stops_and_the_others_go_on() {
+async fn comparing_often() -> Cluster {
     let settings = Settings::nodes(3).direct_writes();
-    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "2")).await;
+    running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "2")).await
+}
+
+async fn ended(cluster: &mut Cluster, node: u8) -> ExitStatus {
+    eventually("the replica stops", async || {
+        cluster.process(node).ended().ok_or("it still runs")
+    })
+    .await
+}
+
+/// Stops a follower and gives it another state.
+async fn damage_a_follower(cluster: &mut Cluster) -> u8 {
     let victim = cluster.follower().await;
     loop {
-        assert_eq!(put(&cluster, victim).await.status, 200);
+        assert_eq!(put(cluster, victim).await.status, 200);
         cluster.kill(victim);
         if damage(&cluster.data_folder(victim)).await {
-            break;
+            return victim;
         }
         cluster.start_node(victim);
         cluster.wait_ready(victim).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replica_with_another_state_stops_and_the_others_go_on() {
+    let mut cluster = comparing_often().await;
+    let victim = damage_a_follower(&mut cluster).await;
     cluster.start_node(victim);
-    let status = eventually("the replica stops", async || {
-        cluster.process(victim).ended().ok_or("it still runs")
-    })
-    .await;
-    assert_eq!(status.code(), Some(FAULT));
+    assert_eq!(ended(&mut cluster, victim).await.code(), Some(FAULT));
     let log = cluster.log(victim);
     assert!(log.contains("has come to another state than the majority"), "{log}");
     assert!(log.contains("joins as a new member"), "it says what to do: {log}");
 
     // Nor does it come back as it is.
     cluster.start_node(victim);
-    let status = eventually("it stops again", async || {
-        cluster.process(victim).ended().ok_or("it still runs")
-    })
-    .await;
-    assert!(!status.success());
+    assert!(!ended(&mut cluster, victim).await.success());
     let leader = (0..3).find(|node| *node != victim).expect("two nodes are left");
     assert_eq!(put(&cluster, leader).await.status, 200, "the others go on");
 
@@ -103,4 +112,20 @@ async fn a_replica_with_another_state_stops_and_the_others_go_on() {
     cluster.start_node(victim);
     cluster.wait_ready(victim).await;
     assert_eq!(put(&cluster, victim).await.status, 200, "it is a new member");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_replicas_that_differ_say_so_until_the_third_is_back_and_decides() {
+    let mut cluster = comparing_often().await;
+    let away = cluster.follower().await;
+    cluster.kill(away);
+    let victim = damage_a_follower(&mut cluster).await;
+    cluster.start_node(victim);
+    eventually("the leader says that replicas differ", async || {
+        let says = |node| cluster.log(node).contains("no majority says which is right");
+        (0..3).any(says).then_some(()).ok_or("nobody does")
+    })
+    .await;
+    cluster.start_node(away);
+    assert_eq!(ended(&mut cluster, victim).await.code(), Some(FAULT));
 }
