@@ -49,7 +49,11 @@ pub(super) fn add_to(pod: &mut Value, cluster: &ConfmanCluster, names: &Names) {
         .is_some_and(|status| status.cluster_id.is_some());
     if let Some(restore) = cluster.spec.restore_from.as_ref().filter(|_| !exists) {
         pod["initContainers"] = json!([restoring(&node, restore, names)]);
-        mount(pod, "initContainers", &restore.source, "restored-backups");
+        // A pod with two volumes of one claim never starts with some drivers.
+        let destination = cluster.spec.backup.as_ref().map(|backup| &backup.destination);
+        let is_shared = destination.is_some_and(|place| place.claim_name == restore.source.claim_name);
+        let volume = if is_shared { "backups" } else { "restored-backups" };
+        mount(pod, "initContainers", &restore.source, volume);
     }
 }
 
@@ -118,7 +122,12 @@ fn mount(pod: &mut Value, containers: &str, place: &BackupPlace, volume: &str) {
             [json!({"name": volume, "mountPath": folder})],
         );
         let claim = json!({"name": volume, "persistentVolumeClaim": {"claimName": claim}});
-        extend(pod, "volumes", [claim]);
+        if !pod["volumes"]
+            .as_array()
+            .is_some_and(|volumes| volumes.contains(&claim))
+        {
+            extend(pod, "volumes", [claim]);
+        }
     }
 }
 
@@ -236,5 +245,22 @@ mod tests {
         assert!(!wanted(None, None, 80), "nodes that restarted have forgotten it");
         let told = condition(&cluster("now"), &[], at(11)).expect("it has backups");
         assert_eq!(told.reason, "InvalidTime");
+    }
+
+    #[test]
+    fn a_claim_that_is_restored_from_and_backed_up_to_is_one_volume() {
+        let place = json!({"url": "file:///backups", "claimName": "shared"});
+        let spec = json!({"image": "node", "rootAdmins": ["user:ada"], "backup": {"destination": place}, "restoreFrom": {"source": place}});
+        let cluster = ConfmanCluster::new("demo", serde_json::from_value(spec).expect("a spec"));
+        let mut pod = json!({"containers": [{}]});
+        add_to(&mut pod, &cluster, &Names::of(&cluster));
+        assert_eq!(
+            pod["volumes"],
+            json!([{"name": "backups", "persistentVolumeClaim": {"claimName": "shared"}}])
+        );
+        assert_eq!(
+            pod["initContainers"][0]["volumeMounts"],
+            pod["containers"][0]["volumeMounts"]
+        );
     }
 }

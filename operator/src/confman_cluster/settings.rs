@@ -13,6 +13,8 @@ use crate::hex;
 
 /// Annotation of a pod: digest of the settings that it was made with.
 pub(super) const SETTINGS: &str = "confman.io/settings";
+/// Label that tells machines apart.
+const HOST: &str = "kubernetes.io/hostname";
 /// Fields of the spec that no pod depends on.
 const OUTSIDE: [&str; 11] = [
     "replicas",
@@ -106,9 +108,7 @@ pub(super) fn placement(cluster: &ConfmanCluster, selector: &Value) -> Value {
         .collect();
     if spread.is_empty() {
         let evenly = |key: &str| json!({"topologyKey": key, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"});
-        spread = ["kubernetes.io/hostname", "topology.kubernetes.io/zone"]
-            .map(evenly)
-            .into();
+        spread = [HOST, "topology.kubernetes.io/zone"].map(evenly).into();
     }
     for constraint in &mut spread {
         constraint["labelSelector"] = selector.clone();
@@ -122,6 +122,11 @@ pub(super) fn placement(cluster: &ConfmanCluster, selector: &Value) -> Value {
     }
     if let Some(affinity) = affinity {
         fields["affinity"] = json!(affinity);
+    }
+    // Of a machine that lacks one of the keys above the scheduler counts neither, and many have no zone.
+    if topology_spread_constraints.is_empty() && fields.pointer("/affinity/podAntiAffinity").is_none() {
+        let apart = json!({"weight": 100, "podAffinityTerm": {"topologyKey": HOST, "labelSelector": selector}});
+        fields["affinity"]["podAntiAffinity"] = json!({"preferredDuringSchedulingIgnoredDuringExecution": [apart]});
     }
     if let Some(name) = priority_class_name {
         fields["priorityClassName"] = json!(name);
@@ -195,5 +200,18 @@ mod tests {
                 "valueFrom": {"secretKeyRef": {"name": "collector", "key": "headers"}}}),
         ];
         assert_eq!(environment(&spec(given)), wanted);
+    }
+
+    #[test]
+    fn pods_avoid_each_other_s_machines_unless_the_spec_says_how_to_spread_them() {
+        let avoid = |said: Value| {
+            let cluster = ConfmanCluster::new("demo", spec(json!({"placement": said})));
+            placement(&cluster, &json!({"app": "demo"}))["affinity"]["podAntiAffinity"]
+                .to_string()
+                .contains(HOST)
+        };
+        assert!(avoid(json!({})));
+        let racks = json!({"topologyKey": "rack", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"});
+        assert!(!avoid(json!({"topologySpreadConstraints": [racks]})));
     }
 }

@@ -304,7 +304,7 @@ async fn an_affinity_that_no_pod_can_have_is_said_with_its_field_and_a_good_one_
             .expect("it can be read");
         let pod = set.and_then(|set| set.spec?.template.spec);
         let found = json!(pod.and_then(|pod| pod.affinity));
-        if found == on_disks(&["fast"]) {
+        if found["nodeAffinity"] == on_disks(&["fast"])["nodeAffinity"] {
             Ok(())
         } else {
             Err(found)
