@@ -38,3 +38,8 @@ fn no_promise_is_broken_while_disks_and_links_fail() {
 fn no_acknowledged_write_is_lost_when_the_power_goes() {
     run(&["--kinds", "power-cut-of-all,power-cut-of-leader", "--rounds", "2"]);
 }
+
+#[test]
+fn no_promise_is_broken_by_five_nodes_that_have_two_troubles_at_once() {
+    run(&["--nodes", "5", "--pairs", "--kinds", "kill-leader,deaf-leader,slow-link"]);
+}

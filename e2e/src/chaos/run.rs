@@ -160,21 +160,29 @@ async fn attack(plan: &Plan, nemesis: &mut Nemesis<'_>) -> anyhow::Result<()> {
     }
 }
 
-/// Compares all nodes, stops and starts them all, and compares again. What was applied is not applied again; the faults have
-/// shown what happens to nodes that could not write it.
+/// The replicas are equal, and the same after a restart: the log gives the state, and nothing is applied twice.
 async fn restart(cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
     let (before, mut violations) = replicas::read(cluster).await?;
-    cluster.stop()?;
-    for node in cluster.all() {
-        cluster.start_node(node)?;
-    }
-    cluster.wait_ready().await?;
-    let (after, wrong) = replicas::read(cluster).await?;
-    violations.extend(wrong);
-    if after != before {
-        let ends = |replicas: &[replicas::Replica]| format!("{:?}", replicas.first().map(|replica| &replica.head));
-        let evidence = format!("before it ended at {}, after it at {}", ends(&before), ends(&after));
-        violations.push(Violation::new(Broken::RestartChangedState, evidence));
+    // Nodes that were killed make their state of the log again; those that were told to stop find it on the disk.
+    for is_killed in [true, false] {
+        if is_killed {
+            for node in cluster.all() {
+                cluster.kill(node);
+            }
+        } else {
+            cluster.stop()?;
+        }
+        for node in cluster.all() {
+            cluster.start_node(node)?;
+        }
+        cluster.wait_ready().await?;
+        let (after, wrong) = replicas::read(cluster).await?;
+        violations.extend(wrong);
+        if after != before {
+            let ends = |replicas: &[replicas::Replica]| format!("{:?}", replicas.first().map(|replica| &replica.head));
+            let evidence = format!("before it ended at {}, after it at {}", ends(&before), ends(&after));
+            violations.push(Violation::new(Broken::RestartChangedState, evidence));
+        }
     }
     Ok(violations)
 }

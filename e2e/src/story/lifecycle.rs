@@ -6,10 +6,11 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::day_two::{await_members, uids};
-use super::install::{await_ready, install_operator, leader, load};
+use super::install::{await_ready, leader, load};
 use super::reading::{await_value, counted};
-use super::{CLUSTER, NAMESPACE, PATIENCE, PLACE, SAMPLES, Stage, Step};
+use super::{CLUSTER, NAMESPACE, PATIENCE, PLACE, SAMPLES, SYSTEM, Stage, Step};
 use crate::console::Look;
+use crate::helm::{CONFMAN, Helm};
 use crate::kubectl::{condition, is_true, text_at};
 
 /// Longest time in which a reader may have to try again, because the node that it asks has just died.
@@ -28,6 +29,12 @@ pub const LIFECYCLE: &[Step] = &[
         why: "Nothing that was acknowledged is lost: a majority had it on disk.",
         run: lose_leader,
         look_at: &[CLUSTER_STATUS, PODS],
+    },
+    Step {
+        title: "Two machines are drained at once",
+        why: "Only one pod may go: the other is needed for a majority until the first is back.",
+        run: drain,
+        look_at: &["kubectl get poddisruptionbudgets", PODS],
     },
     Step {
         title: "A volume is lost",
@@ -86,6 +93,29 @@ fn lose_leader(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     ))
 }
 
+fn drain(stage: &mut Stage<'_>) -> anyhow::Result<String> {
+    let before = counted(stage)?;
+    let (console, kubectl) = (stage.console, &stage.kubectl);
+    let pod = kubectl.get(NAMESPACE, "pod", "demo-0")?.context("it is there")?;
+    let machine = text_at(&pod, "/spec/nodeName");
+    // There is one machine here, so each drain takes one of its pods.
+    let [first, second] =
+        [0, 1].map(|ordinal| format!("--pod-selector=statefulset.kubernetes.io/pod-name={CLUSTER}-{ordinal}"));
+    let drain = ["drain", machine, "--delete-emptydir-data"];
+    kubectl.run(console, None, &[&drain[..], &[&first, "--timeout=2m"]].concat())?;
+    let refusal = kubectl.refused(console, None, &[&drain[..], &[&second, "--timeout=3s"]].concat())?;
+    anyhow::ensure!(refusal.contains("disruption budget"), "{refusal}");
+    kubectl.run(console, None, &["uncordon", machine])?;
+    kubectl.wait_for(console, (NAMESPACE, "pod", "demo-0"), PATIENCE, |pod| {
+        Ok(is_true(pod, "Ready"))
+    })?;
+    await_members(stage, 3)?;
+    let reads = counted(stage)?.answered_since(before)?;
+    Ok(format!(
+        "the second pod stayed; meanwhile all {reads} reads were answered"
+    ))
+}
+
 fn lose_volume(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let leader = leading(stage)?;
     let names = (0..3).map(|ordinal| format!("{CLUSTER}-{ordinal}"));
@@ -113,10 +143,28 @@ fn lose_volume(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     Ok(format!("{follower} is a new member and has everything again"))
 }
 
+/// Upgrades the chart so that its pods are replaced, and waits until a new operator leads.
+fn upgrade_operator(stage: &Stage<'_>) -> anyhow::Result<()> {
+    let (console, kubectl) = (stage.console, &stage.kubectl);
+    let old = kubectl.quiet(&["-n", SYSTEM, "get", "pods", "-o", "name"])?;
+    let mut upgrade = vec!["upgrade", "confman", CONFMAN, "-n", SYSTEM, "--wait"];
+    upgrade.extend(["--reset-then-reuse-values", "--set", "podAnnotations.version=next"]);
+    Helm::of(kubectl).briefly(console, &upgrade)?;
+    kubectl.wait_for(console, (SYSTEM, "lease", "confman-operator"), PATIENCE, |lease| {
+        let holder = text_at(lease, "/spec/holderIdentity");
+        Ok(if old.contains(holder) {
+            Look::NotYet("no new operator leads".to_owned())
+        } else {
+            Look::Found(())
+        })
+    })?;
+    await_members(stage, 3)
+}
+
 fn upgrade(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let before = counted(stage)?;
     let old = uids(stage, 3)?;
-    install_operator(stage)?;
+    upgrade_operator(stage)?;
     anyhow::ensure!(
         uids(stage, 3)? == old,
         "a node restarted because the operator was upgraded"

@@ -61,6 +61,7 @@ async fn a_schema_in_a_config_map_holds_until_its_new_digest_is_stamped() {
     assert_eq!(in_force(&world).await.expect("it is declared").schema, bound);
     world.create_request("text", "ada", "no number").await;
     world.wait_reason("text", "ValidationFailed").await;
+    world.wait_namespace("payments", "SchemaValid").await;
 
     // Whoever may write ConfigMaps changes nothing.
     let laxer = Patch::Merge(json!({"data": {"payments.json": ANYTHING}}));
@@ -106,4 +107,15 @@ async fn a_stored_schema_is_bound_at_one_revision() {
     assert_eq!(store(ANYTHING).await, 2);
     world.create_request("text", "ada", "no number").await;
     world.wait_reason("text", "ValidationFailed").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn published_values_that_fall_short_of_the_schema_are_reported() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let schema = json!({"schema": {"inline": r#"{"required": ["region"]}"#}});
+    world
+        .create_namespace_with("payments", "/teams/payments", "platform", schema)
+        .await;
+    let message = wait_reason(&world, "payments", "ValuesBreakSchema").await;
+    assert!(message.contains("region"), "{message}");
 }

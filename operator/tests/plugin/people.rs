@@ -40,6 +40,12 @@ impl Terminal {
         self.command("bash", &["-c", line]).output().expect("bash can be run")
     }
 
+    /// Starts one that goes on until it is dropped.
+    pub(crate) fn start(&self, line: &str) -> tokio::process::Child {
+        let mut command = tokio::process::Command::from(self.command("bash", &["-c", line]));
+        command.kill_on_drop(true).spawn().expect("bash can be run")
+    }
+
     /// Runs it on a terminal, where somebody types `answer`.
     pub(crate) fn answer(&self, line: &str, answer: &str) -> Output {
         let mut command = self.command("script", &["--quiet", "--return", "--command", line, "/dev/null"]);

@@ -104,3 +104,37 @@ async fn what_the_cluster_refuses_leaves_nothing_behind() {
         "{code:?} {screen}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn who_watches_sees_one_request_rejected_and_another_published_by_hand() {
+    let cluster = Cluster::serving().await;
+    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let run = |line: &str| {
+        let (screen, code) = tokio::task::block_in_place(|| said(&terminal.answer(line, "y")));
+        assert_eq!(code, Some(0), "{line}: {screen}");
+    };
+    let watched = async |text: &str| {
+        eventually(&format!("the watch shows {text}"), async || {
+            let (screen, _) = said(&terminal.run("cat watched"));
+            if screen.contains(text) { Ok(screen) } else { Err(screen) }
+        })
+        .await
+    };
+    let _watch = terminal.start("exec kubectl confman watch payments >watched 2>&1");
+    watched("Watching /teams/payments").await;
+    run(
+        r#"kubectl patch cns payments --context platform --type=merge -p '{"spec": {"workflow": {"publish": "manual"}}}'"#,
+    );
+    watched("namespace.updated").await;
+
+    run("kubectl confman submit payments/colour red");
+    run("kubectl confman reject --comment 'too loud' --context bob");
+    watched("request.rejected /teams/payments/colour").await;
+
+    run("kubectl confman submit payments/colour blue");
+    run("kubectl confman approve --context bob");
+    let screen = watched("request.approved").await;
+    assert!(!screen.contains("config.published"), "{screen}");
+    run("kubectl confman publish --context bob");
+    watched(r#"config.published /teams/payments/colour version 1: "blue""#).await;
+}
