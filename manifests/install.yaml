@@ -492,6 +492,35 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              projections:
+                description: 'The projections in force: those of the last spec that the cluster did not refuse.'
+                items:
+                  description: A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/projections.md`.
+                  properties:
+                    configMapName:
+                      description: Its name. One that somebody else has made is left alone.
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                      type: string
+                    effective:
+                      description: 'True: also what the namespace inherits. Own keys only when not given.'
+                      nullable: true
+                      type: boolean
+                    format:
+                      description: '`keys`: a file for each key. `json`, `yaml` and `dotenv`: all of them in `config.json`, `config.yaml` or `config.env`.'
+                      enum:
+                      - keys
+                      - json
+                      - yaml
+                      - dotenv
+                      type: string
+                  required:
+                  - configMapName
+                  - format
+                  type: object
+                maxItems: 16
+                type: array
               refusedReviews:
                 description: Reviews that the cluster refused, with the reason.
                 items:

@@ -165,6 +165,10 @@ pub struct ConfigNamespaceStatus {
     /// Publish requests that are not decided, also those made over HTTP; counted up to 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending_requests: Option<i64>,
+    /// The projections in force: those of the last spec that the cluster did not refuse.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub projections: Vec<Projection>,
     /// Looser governance that waits for others to agree; what was in force still is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance: Option<PendingGovernance>,

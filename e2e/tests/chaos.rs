@@ -41,5 +41,11 @@ fn no_acknowledged_write_is_lost_when_the_power_goes() {
 
 #[test]
 fn no_promise_is_broken_by_five_nodes_that_have_two_troubles_at_once() {
-    run(&["--nodes", "5", "--pairs", "--kinds", "kill-leader,deaf-leader,slow-link"]);
+    run(&[
+        "--nodes",
+        "5",
+        "--pairs",
+        "--kinds",
+        "kill-leader,deaf-leader,slow-link",
+    ]);
 }

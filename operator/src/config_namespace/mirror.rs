@@ -17,7 +17,7 @@ use crate::translate;
 /// Types of the conditions that are about it.
 pub(super) const CONDITIONS: [&str; 5] = [PROJECTED, SCHEMA_VALID, ROTATION_DUE, WEBHOOKS_READY, DELEGATED];
 /// Types of those among them that are about what stays as it is while the cluster refuses the object.
-pub(super) const LEFT_ALONE: [&str; 2] = [PROJECTED, WEBHOOKS_READY];
+pub(super) const LEFT_ALONE: [&str; 1] = [WEBHOOKS_READY];
 const SCHEMA_VALID: &str = "SchemaValid";
 const ROTATION_DUE: &str = "RotationDue";
 /// Said only of a namespace whose delegation was taken away.
@@ -79,10 +79,10 @@ pub(super) async fn mirror(
         refused_reviews = governance::relay(seen_at, reviews, pending, (courier, &context.answers)).await?;
         standing = stands().await?;
     }
-    // What the cluster refuses changes nothing: ConfigMaps and secrets stay as they are for what is in force.
+    // What the cluster refuses changes nothing: secrets stay as they are, and the ConfigMaps of before follow what is published.
     let is_refused = matches!(done, Done::Refused(..));
     let (projected, webhooks) = if is_refused {
-        (None, None)
+        (projection::project_in_force(object, courier, context).await?, None)
     } else {
         (
             projection::project(object, courier, context).await?,

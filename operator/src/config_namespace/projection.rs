@@ -49,6 +49,26 @@ pub(super) async fn project(
     result
 }
 
+/// The same for an object whose spec the cluster refuses: by the projections that it had before.
+pub(super) async fn project_in_force(
+    object: &ConfigNamespace,
+    courier: &CourierClient,
+    context: &Context,
+) -> Result<Option<Wanted>, Error> {
+    if in_force(object).is_empty() {
+        return Ok(None);
+    }
+    let mut before = Box::new(object.clone());
+    before.spec.projections = in_force(object).to_vec();
+    // A refused spec must not make them go with the object.
+    before.spec.deletion_policy = None;
+    project(&before, courier, context).await
+}
+
+fn in_force(object: &ConfigNamespace) -> &[Spec] {
+    object.status.as_ref().map_or(&[], |status| &status.projections)
+}
+
 async fn project_all(
     object: &ConfigNamespace,
     api: &Api<ConfigMap>,
@@ -202,11 +222,12 @@ fn undone(name: &str) -> Happened {
 /// Whether all went well with the projections that the spec has now.
 fn is_projected(object: &ConfigNamespace) -> bool {
     let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
-    conditions.any(|condition| {
-        condition.type_ == PROJECTED
-            && condition.status == "True"
-            && condition.observed_generation == object.metadata.generation
-    })
+    in_force(object) == object.spec.projections
+        && conditions.any(|condition| {
+            condition.type_ == PROJECTED
+                && condition.status == "True"
+                && condition.observed_generation == object.metadata.generation
+        })
 }
 
 /// Removes projections that `object` had before its spec was changed.

@@ -46,6 +46,9 @@ pub(super) fn status(
         next.pending_requests = i64::try_from(standing.pending_requests).ok();
         next.governance = standing.governance.as_ref().map(shown);
         next.refused_reviews.clone_from(&mirror.refused_reviews);
+        if !matches!(done, Done::Refused(..)) {
+            next.projections.clone_from(&observed.object.spec.projections);
+        }
     }
     let mut wanted = match (plan, done) {
         (Plan::Nothing, _) | (Plan::Declare(..), Done::Nothing) => return None,
@@ -154,18 +157,17 @@ mod tests {
     use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
     use serde_json::json;
 
-    use super::super::projection::PROJECTED;
     use super::super::schema::SchemaText;
     use super::super::webhook::WEBHOOKS_READY;
     use super::*;
 
     #[test]
-    fn while_a_spec_is_refused_it_is_told_how_projections_and_webhooks_are() {
+    fn while_a_spec_is_refused_it_is_told_how_webhooks_are() {
         let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
             "metadata": {"name": "payments", "uid": "uid-1"}, "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"}});
         let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
         let at = |second| Time(jiff::Timestamp::from_second(second).expect("in range"));
-        let told = [PROJECTED, WEBHOOKS_READY].map(|type_| Wanted::new(type_, "True", "Fine", "as they should be"));
+        let told = [Wanted::new(WEBHOOKS_READY, "True", "Fine", "as they should be")];
         let before = conditions::merge(&[], &told, Some(1), &at(1));
         object.status = Some(ConfigNamespaceStatus {
             conditions: before.clone(),
@@ -188,6 +190,6 @@ mod tests {
         };
         let refused = Done::Refused("InvalidStamp".to_owned(), "the stamp is of another spec".to_owned());
         assert_eq!(after(&refused), before);
-        assert_eq!(after(&Done::Declared(7)), [], "it has neither any more");
+        assert_eq!(after(&Done::Declared(7)), [], "it has none any more");
     }
 }

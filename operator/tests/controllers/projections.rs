@@ -111,6 +111,23 @@ async fn a_config_map_follows_what_is_published_and_nothing_else() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_config_map_follows_what_is_published_while_an_edit_of_its_namespace_is_refused() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let projections = json!({"projections": [{"configMapName": "files", "format": "keys"}]});
+    world
+        .create_namespace_with("payments", "/teams/payments", "platform", projections)
+        .await;
+    wait_projected(&world, "Projected").await;
+    let refused = json!({"owner": "mallory", "projections": [{"configMapName": "other", "format": "json"}]});
+    world.change_namespace("payments", "mallory", refused).await;
+    world.wait_namespace("payments", "Stalled").await;
+    publish(&world, "first", "v1").await;
+    wait_data(&world, "files", "api-version", "v1").await;
+    let other = world.api::<ConfigMap>().get_opt("other").await;
+    assert_eq!(other.expect("it can be read"), None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_config_map_that_somebody_else_made_is_never_taken_over() {
     let world = World::bootstrapped(1, json!({})).await;
     let own = json!({"metadata": {"name": "files"}, "data": {"mine": "1"}});
