@@ -10,6 +10,9 @@ use super::http2::{SharedConnection, SharingClient};
 use super::publish::PublishClient;
 use super::{Work, etcd};
 
+/// Most bytes of values under way while nodes are filled: far less than makes them send writers away.
+const MOST_FILLING_BYTES: usize = 16 << 20;
+
 /// The nodes that each of `clients` clients calls: one of them; or all in turns where there are fewer clients than nodes,
 /// since one alone would have luck with its node or not.
 pub(super) fn spread(clients: usize, nodes: usize) -> Vec<Vec<usize>> {
@@ -27,8 +30,15 @@ pub(super) fn spread(clients: usize, nodes: usize) -> Vec<Vec<usize>> {
 pub(super) async fn fill(load: &Load, writes: u64, target: &Target<'_>) -> anyhow::Result<()> {
     let first = target.http.first().context("no node")?;
     ground::lay(first, target.api_key).await?;
-    let fillers = open(target, FILLERS, load.work(Operation::Put)).await?;
-    drive(load.filling(writes), fillers, 0).await.context("fill Confman")?;
+    let work = load.work(Operation::Put);
+    let fillers = open(target, FILLERS.min(MOST_FILLING_BYTES / work.value_bytes), work).await?;
+    let filled = drive(load.filling(writes), fillers, 0).await.context("fill Confman")?;
+    let why = filled.first_failure.as_deref().unwrap_or("the time is over");
+    anyhow::ensure!(
+        filled.operations == writes,
+        "only {} of {writes} values are written: {why}",
+        filled.operations
+    );
     Ok(())
 }
 

@@ -21,7 +21,7 @@ use crate::processes::{Process, Resident, beside_this_program};
 const WARM_UP: Duration = Duration::from_secs(1);
 const MOST_OPERATIONS: u64 = 5_000_000;
 /// Clients that write every key once before anything is measured.
-pub(super) const FILLERS: usize = 64;
+pub(super) const FILLERS: usize = 256;
 
 /// The bounds of a run.
 #[derive(Clone, Debug, Args)]
@@ -116,7 +116,7 @@ impl Load {
     pub(super) fn filling(&self, writes: u64) -> Plan {
         Plan {
             warm_up: Duration::ZERO,
-            duration: Duration::from_mins(30),
+            duration: Duration::from_hours(2),
             most_operations: writes,
             rate: None,
             ..self.plan(FILLERS)

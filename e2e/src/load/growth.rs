@@ -28,6 +28,8 @@ const USUAL: Size = Size {
 const SETTLE: Duration = Duration::from_mins(5);
 /// Versions of each key where there is a past.
 const VERSIONS_OF_A_KEY: u64 = 10;
+/// Beyond so many keys, each has more versions.
+const MOST_KEYS_WITH_A_PAST: u64 = 100_000;
 const TASKS: [Task; 2] = [
     Task::Each(Operation::Put, "put", &[CLIENTS]),
     Task::Each(Operation::GetStale, "get", &[CLIENTS]),
@@ -45,8 +47,9 @@ pub struct Growth {
     /// Numbers of keys.
     #[arg(long, value_delimiter = ',', default_value = "1000,10000,100000,1000000", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     keys: Vec<u64>,
-    /// Numbers of versions, ten of each key, that are there before 1,000 of the keys are written and read. Each has its audit event.
-    #[arg(long, value_delimiter = ',', default_value = "10000,100000,1000000", value_parser = clap::value_parser!(u64).range(10_000..=10_000_000))]
+    /// Numbers of versions, each with its audit event, that one node has before 1,000 of the keys are written and read: ten or more of
+    /// each of at most 100,000 keys.
+    #[arg(long, value_delimiter = ',', default_value = "10000,1000000,10000000", value_parser = clap::value_parser!(u64).range(10_000..=10_000_000))]
     versions: Vec<u64>,
     /// Measured seconds of each load.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=120))]
@@ -106,6 +109,8 @@ pub async fn measure(growth: &Growth, folder: &Path, say: fn(&str)) -> anyhow::R
     let keys = growth.keys.iter().map(|keys| Size { keys: *keys, ..USUAL });
     let versions = growth.versions.iter().map(|versions| Size {
         versions: *versions,
+        // Each node has all of it, and one is filled in half the time.
+        nodes: 1,
         ..USUAL
     });
     let all: [Growing; 4] = [
@@ -119,7 +124,7 @@ pub async fn measure(growth: &Growth, folder: &Path, say: fn(&str)) -> anyhow::R
         ("keys", "Keys", |size| size.keys.to_string(), keys.collect()),
         (
             "versions",
-            "Versions",
+            "Versions and audit events, one node",
             |size| size.versions.to_string(),
             versions.collect(),
         ),
@@ -171,7 +176,7 @@ async fn measure_one(size: Size, seconds: u64, folder: &Path, say: fn(&str)) -> 
     };
     if size.versions > 0 {
         let past = Load {
-            keys: size.versions / VERSIONS_OF_A_KEY,
+            keys: MOST_KEYS_WITH_A_PAST.min(size.versions / VERSIONS_OF_A_KEY),
             ..load.clone()
         };
         fill(&past, size.versions, &target).await?;
