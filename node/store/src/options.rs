@@ -15,6 +15,8 @@
 //! - **Files of their own** for large values, or every compaction would copy them.
 //! - **Compactions** of the state wait for twice as many files as usual: its keys are written in no order, so that each one writes most of
 //!   the next level again.
+//! - **Four background jobs** for the state, which RocksDB makes one flush and up to three compactions. With one compaction, a long one of
+//!   large values lets the files of the other families pile up until RocksDB holds writes back.
 //! - **No compression** of what is soon purged, or written anew by the next compaction.
 //! - **Zstandard** at its lowest level takes half the time of the usual one, for a tenth more bytes.
 

@@ -16,7 +16,7 @@ pub(super) fn options(settings: &Options) -> rocksdb::Options {
     options.create_missing_column_families(true);
     options.set_atomic_flush(true);
     options.set_db_write_buffer_size(settings.state_write_buffer_bytes);
-    options.set_max_background_jobs(2);
+    options.set_max_background_jobs(4);
     options.set_max_open_files(512);
     options.set_bytes_per_sync(1 << 20);
     options.set_keep_log_file_num(2);
