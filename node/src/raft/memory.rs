@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman_store::types::NodeId;
+use confman_store::types::{Membership, NodeId};
 use confman_store::{LogStore, Member, StateMachine};
 use openraft::StorageHelper;
 use openraft::async_runtime::WatchReceiver as _;
@@ -62,10 +62,8 @@ pub struct OwnMemory {
     last_index: u64,
     /// Term that it has voted in.
     term: u64,
-    /// Learners too: one of them may lead by now.
-    members: BTreeMap<NodeId, Member>,
-    /// One set, or two while the membership changes.
-    voters: Vec<BTreeSet<NodeId>>,
+    /// The newest that it knows of.
+    membership: Membership,
 }
 
 impl OwnMemory {
@@ -86,14 +84,13 @@ impl OwnMemory {
         Ok(Self {
             last_index: last.max(applied).map_or(0, |last| last.index),
             term: vote.map_or(0, |vote| vote.leader_id.term),
-            members: membership.nodes().map(|(id, member)| (*id, member.clone())).collect(),
-            voters: membership.membership().get_joint_config().clone(),
+            membership: membership.membership().clone(),
         })
     }
 
     /// True if the node was a member, or has voted, before.
     pub fn was_used(&self) -> bool {
-        self.last_index > 0 || self.term > 0 || !self.members.is_empty()
+        self.last_index > 0 || self.term > 0 || self.members() > 0
     }
 
     /// Asks the other members, before this node takes part, whether one knows more of this node than the node itself. The leader knows
@@ -111,7 +108,7 @@ impl OwnMemory {
             let answers = self.ask(peers).await;
             let is_confirmed = self.is_confirmed(peers.speaker().node_id, &answers)?;
             // The only voter gives its learners time to object: on a newer volume they may vote.
-            let has_heard = !answers.is_empty() || self.members.len() <= 1;
+            let has_heard = !answers.is_empty() || self.members() <= 1;
             if is_confirmed && has_heard || Instant::now() >= give_up {
                 return Ok(is_confirmed);
             }
@@ -161,19 +158,23 @@ impl OwnMemory {
         let metrics = raft.metrics();
         let metrics = metrics.borrow_watched();
         self.term = self.term.max(metrics.current_term);
-        let members = metrics.membership_config.membership().nodes();
-        let members: BTreeMap<_, _> = members.map(|(id, member)| (*id, member.clone())).collect();
-        if !members.is_empty() {
-            self.members = members;
-            self.voters
-                .clone_from(metrics.membership_config.membership().get_joint_config());
+        let membership = metrics.membership_config.membership();
+        if membership.nodes().next().is_some() {
+            self.membership.clone_from(membership);
         }
         Ok(())
     }
 
-    /// What is said at the address of each other member, where somebody answers.
+    fn members(&self) -> usize {
+        self.membership.nodes().count()
+    }
+
+    /// What is said at the address of each other member, where somebody answers. Learners too: one of them may lead by now.
     async fn ask(&self, peers: &Peers) -> BTreeMap<NodeId, HelloResponse> {
-        let others = self.members.iter().filter(|(id, _)| **id != peers.speaker().node_id);
+        let others = self
+            .membership
+            .nodes()
+            .filter(|(id, _)| **id != peers.speaker().node_id);
         let answers = others.map(async |(id, member)| {
             let answer = ask_who(peers, &member.address, Bytes::new()).await.ok()?;
             Some((*id, answer))
@@ -184,7 +185,7 @@ impl OwnMemory {
     /// True if those who answered and this node, `own`, are a majority of the voters. Of two sets either will do: the others may have
     /// ended the change, and need this vote.
     fn is_confirmed(&self, own: NodeId, answers: &BTreeMap<NodeId, HelloResponse>) -> Result<bool, Forgotten> {
-        for (id, member) in &self.members {
+        for (id, member) in self.membership.nodes() {
             answers.get(id).map_or(Ok(()), |answer| self.compare(member, answer))?;
         }
         // A node that has taken a member's place speaks for it, or a member that missed the change could never vote. Not while it is empty.
@@ -196,7 +197,7 @@ impl OwnMemory {
         };
         let has_majority =
             |voters: &BTreeSet<NodeId>| voters.iter().filter(|id| vouches(**id)).count() > voters.len() / 2;
-        Ok(self.members.is_empty() || self.voters.iter().any(has_majority))
+        Ok(self.members() == 0 || self.membership.get_joint_config().iter().any(has_majority))
     }
 
     fn compare(&self, member: &Member, answer: &HelloResponse) -> Result<(), Forgotten> {
@@ -226,9 +227,10 @@ mod tests {
         let member = |id| Member {
             address: format!("node-{id}:7000"),
         };
+        let members: BTreeMap<_, _> = (1..=4).map(|id| (id, member(id))).collect();
+        let voters = voters.iter().map(|set| set.iter().copied().collect()).collect();
         let memory = OwnMemory {
-            members: (1..=4).map(|id| (id, member(id))).collect(),
-            voters: voters.iter().map(|set| set.iter().copied().collect()).collect(),
+            membership: Membership::new(voters, members).expect("each voter is a member"),
             ..OwnMemory::default()
         };
         let answer = |node_id| HelloResponse {

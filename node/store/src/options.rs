@@ -53,3 +53,17 @@ impl Default for Options {
         }
     }
 }
+
+/// What log and state have in common: files reach the disk as they are written, so that no sync waits behind a whole one, and what
+/// RocksDB logs about itself stays small.
+pub(crate) fn of_either_database() -> rocksdb::Options {
+    let mut options = rocksdb::Options::default();
+    options.create_if_missing(true);
+    options.create_missing_column_families(true);
+    options.set_bytes_per_sync(1 << 20);
+    options.set_keep_log_file_num(2);
+    options.set_max_log_file_size(1 << 20);
+    options.set_log_level(rocksdb::LogLevel::Warn);
+    options.set_stats_dump_period_sec(0);
+    options
+}

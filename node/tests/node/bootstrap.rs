@@ -164,10 +164,7 @@ async fn a_volume_of_another_cluster_is_refused_at_start() {
     let mut other = Cluster::prepare(Settings::nodes(1));
     std::fs::rename(&old, other.data_folder(0)).expect("the volume can be moved");
     other.start_node(0);
-    let status = eventually("the node gives up", async || {
-        other.process(0).ended().ok_or("still running")
-    })
-    .await;
+    let status = other.process(0).end().await;
     assert_eq!(status.code(), Some(1));
     let log = std::fs::read_to_string(other.path("log-0")).expect("the log is there");
     assert!(log.contains(cluster.id.as_str()), "the log names the cluster: {log}");

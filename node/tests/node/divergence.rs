@@ -1,7 +1,6 @@
 //! A replica whose state is another than everybody else's stops and says so.
 
 use std::path::Path;
-use std::process::ExitStatus;
 
 use confman_core::proposal::Command;
 use confman_core::value::ConfigValue;
@@ -71,13 +70,6 @@ async fn comparing_often() -> Cluster {
     running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "2")).await
 }
 
-async fn ended(cluster: &mut Cluster, node: u8) -> ExitStatus {
-    eventually("the replica stops", async || {
-        cluster.process(node).ended().ok_or("it still runs")
-    })
-    .await
-}
-
 /// Stops a follower and gives it another state.
 async fn damage_a_follower(cluster: &mut Cluster) -> u8 {
     let victim = cluster.follower().await;
@@ -97,14 +89,14 @@ async fn a_replica_with_another_state_stops_and_the_others_go_on() {
     let mut cluster = comparing_often().await;
     let victim = damage_a_follower(&mut cluster).await;
     cluster.start_node(victim);
-    assert_eq!(ended(&mut cluster, victim).await.code(), Some(FAULT));
+    assert_eq!(cluster.process(victim).end().await.code(), Some(FAULT));
     let log = cluster.log(victim);
     assert!(log.contains("has come to another state than the majority"), "{log}");
     assert!(log.contains("joins as a new member"), "it says what to do: {log}");
 
     // Nor does it come back as it is.
     cluster.start_node(victim);
-    assert!(!ended(&mut cluster, victim).await.success());
+    assert!(!cluster.process(victim).end().await.success());
     let leader = (0..3).find(|node| *node != victim).expect("two nodes are left");
     assert_eq!(put(&cluster, leader).await.status, 200, "the others go on");
 
@@ -127,5 +119,5 @@ async fn two_replicas_that_differ_say_so_until_the_third_is_back_and_decides() {
     })
     .await;
     cluster.start_node(away);
-    assert_eq!(ended(&mut cluster, victim).await.code(), Some(FAULT));
+    assert_eq!(cluster.process(victim).end().await.code(), Some(FAULT));
 }

@@ -254,10 +254,7 @@ fn start_with(cluster: &mut Cluster, node: u8, copy: &Path) {
 
 /// `node`, which was started with an old copy, must not run.
 async fn assert_refused(cluster: &mut Cluster, node: u8) {
-    let ended = eventually("the node refuses to run", async || {
-        cluster.process(node).ended().ok_or("it runs")
-    })
-    .await;
+    let ended = cluster.process(node).end().await;
     assert!(!ended.success());
     let log = cluster.log(node);
     assert!(log.contains("the volume was restored from an old copy"), "{log}");

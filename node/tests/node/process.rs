@@ -54,6 +54,11 @@ impl Process {
             .arg(self.child.id().to_string())
             .status();
         assert!(sent.expect("kill runs").success());
+        self.end().await
+    }
+
+    /// Waits until it has ended.
+    pub(crate) async fn end(&mut self) -> ExitStatus {
         eventually("the process ends", async || self.ended().ok_or("still running")).await
     }
 

@@ -102,10 +102,7 @@ async fn a_node_whose_certificate_names_another_cluster_does_not_start() {
     let foreign = cluster.authority.issue(Holder::Node, &other.id, cluster.ip(0));
     foreign.write(&cluster.path("tls-0"), &cluster.authority);
     cluster.start_node(0);
-    let status = eventually("the node gives up", async || {
-        cluster.process(0).ended().ok_or("still running")
-    })
-    .await;
+    let status = cluster.process(0).end().await;
     assert_eq!(status.code(), Some(1));
 }
 

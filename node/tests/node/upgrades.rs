@@ -46,10 +46,7 @@ async fn expect_versions(cluster: &Cluster, version: u16, supported: u16) {
 
 /// Waits until `node` has ended by itself, and returns what it has said since `from`.
 async fn refusal(cluster: &mut Cluster, node: u8, from: usize) -> String {
-    let ended = eventually("the node refuses to run", async || {
-        cluster.process(node).ended().ok_or("it runs")
-    })
-    .await;
+    let ended = cluster.process(node).end().await;
     assert!(!ended.success());
     cluster.log(node).split_off(from)
 }

@@ -5,12 +5,13 @@ use std::path::Path;
 use rocksdb::statistics::StatsLevel;
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType, DBRawIterator,
-    DBRecoveryMode, LogLevel, WriteBatch, WriteOptions,
+    DBRecoveryMode, WriteBatch, WriteOptions,
 };
 
 use crate::Options;
 use crate::codec::{self, CodecError, Record};
 use crate::keys;
+use crate::options::of_either_database;
 use crate::types::{Entry, LogId, Vote};
 
 /// Why the log could not be opened or read.
@@ -68,19 +69,12 @@ pub(super) struct Recovered {
 
 /// `options.rs` says why they are so.
 fn options(settings: &Options) -> rocksdb::Options {
-    let mut options = rocksdb::Options::default();
-    options.create_if_missing(true);
-    options.create_missing_column_families(true);
+    let mut options = of_either_database();
     options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
     options.set_track_and_verify_wals_in_manifest(true);
     options.set_max_total_wal_size(4 * settings.log_write_buffer_bytes as u64);
     options.set_max_background_jobs(2);
     options.set_max_open_files(256);
-    options.set_bytes_per_sync(1 << 20);
-    options.set_keep_log_file_num(2);
-    options.set_max_log_file_size(1 << 20);
-    options.set_log_level(LogLevel::Warn);
-    options.set_stats_dump_period_sec(0);
     options.enable_statistics();
     options.set_statistics_level(StatsLevel::ExceptHistogramOrTimers);
     options

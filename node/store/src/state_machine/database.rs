@@ -1,28 +1,22 @@
 //! How the RocksDB of the state is set; `options.rs` says why.
 
-use rocksdb::{BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, LogLevel};
+use rocksdb::{BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType};
 
 use super::generation::LARGE_VALUE_BYTES;
 use crate::Options;
 use crate::keys::Family;
+use crate::options::of_either_database;
 
 /// RocksDB's own choice; without a meaning for Zstandard.
 const ZLIB_WINDOW_BITS: i32 = -14;
 const ZSTD_LEVEL: i32 = 1;
 
 pub(super) fn options(settings: &Options) -> rocksdb::Options {
-    let mut options = rocksdb::Options::default();
-    options.create_if_missing(true);
-    options.create_missing_column_families(true);
+    let mut options = of_either_database();
     options.set_atomic_flush(true);
     options.set_db_write_buffer_size(settings.state_write_buffer_bytes);
     options.set_max_background_jobs(4);
     options.set_max_open_files(512);
-    options.set_bytes_per_sync(1 << 20);
-    options.set_keep_log_file_num(2);
-    options.set_max_log_file_size(1 << 20);
-    options.set_log_level(LogLevel::Warn);
-    options.set_stats_dump_period_sec(0);
     options
 }
 

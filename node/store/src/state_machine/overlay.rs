@@ -32,6 +32,7 @@ pub(crate) struct Overlay {
     /// Namespaces that changed; none is a deleted one.
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
     cluster: Option<Arc<ClusterRecord>>,
+    changes_api_keys: bool,
     /// Where the audit chain ends, once an event was added. Its row is written with the others at the end.
     audit_head: Option<AuditHead>,
     /// Of what the present entry has written.
@@ -106,6 +107,7 @@ impl View<Overlay> {
             rows: Changed::new(),
             bytes: 0,
             namespaces: BTreeMap::new(),
+            changes_api_keys: false,
             audit_head: None,
             written: RowHash::default(),
         })
@@ -200,6 +202,7 @@ impl View<Overlay> {
                 self.put(keys::schema(reference), &*schema);
             }
             Change::PutApiKey(key) => {
+                self.0.changes_api_keys = true;
                 self.put_marker(keys::api_key_by_hash(key.hash, &key.name));
                 self.put(keys::api_key(&key.name), &*key);
             }
@@ -310,9 +313,9 @@ impl View<Overlay> {
             namespaces,
             cluster,
             rows,
+            changes_api_keys,
             ..
         } = self.0;
-        let changes_api_keys = rows.keys().any(|key| key.first() == Some(&keys::API_KEYS));
         crash_point::reach("apply-before-write");
         base.generation.write_rows(rows)?;
         crash_point::reach("apply-after-write");
