@@ -74,12 +74,20 @@ impl Rotation {
         (due.version == version.number).then_some(due.since)
     }
 
-    /// The keys of `namespace` that are due, by the last look.
-    pub fn due_keys(&self, namespace: &NamespacePath) -> Vec<ConfigKey> {
-        let due = self.inner.due.read();
-        due.get(namespace)
-            .map(|keys| keys.keys().cloned().collect())
-            .unwrap_or_default()
+    /// The keys of `namespace` that were due at the last look, and have no new value since.
+    ///
+    /// # Errors
+    /// The state cannot be read.
+    pub fn due_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
+        let due = self.inner.due.read().get(namespace).cloned().unwrap_or_default();
+        let mut keys = Vec::new();
+        for (key, due) in due {
+            let entry = self.inner.state.read(|view| view.entry(namespace, &key))?;
+            if entry.and_then(|entry| entry.live) == Some(due.version) {
+                keys.push(key);
+            }
+        }
+        Ok(keys)
     }
 
     /// Looks every hour, and has what is due noted while `leads` says so; until `stop`.

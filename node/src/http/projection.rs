@@ -69,17 +69,17 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let path = namespace(call)?;
     app.caught_up().await?;
-    let (judge, counted) = (app.judge.clone(), path.clone());
+    let (judge, rotation, counted) = (app.judge.clone(), app.rotation.clone(), path.clone());
     let most = NamespaceStanding::MOST;
-    let (keys, pending_requests) = app
+    let (keys, pending_requests, rotation_due) = app
         .list(move |view| {
             Ok((
                 view.count_live(&counted, most)?,
                 view.count_open_requests(&counted, most)?,
+                rotation.due_keys(&counted)?,
             ))
         })
         .await?;
-    let rotation_due = app.rotation.due_keys(&path);
     let state = app.reader.state();
     let last = state
         .namespace(&path)

@@ -81,5 +81,10 @@ async fn an_old_value_is_reported_to_readers_and_once_to_webhooks_until_it_is_re
     look_in(&node, 32).await;
     assert_eq!(due_header(&node).await, since, "still since then");
     assert_eq!(told(&receiver).len(), 1, "told once");
+
+    let due_keys = || node.app().rotation.due_keys(&teams()).expect("the state can be read");
+    assert_eq!(due_keys(), [version.key]);
+    publish(&node, "new").await;
+    assert_eq!(due_keys(), [], "the operator hears of it before the next look");
     node.stop().await;
 }
