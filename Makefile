@@ -140,6 +140,8 @@ images: prepare ## Write the images to install, without Docker, each with the li
 	@$(STEP) "images" e2e/images "$(CARGO_TARGET_DIR)/release" target/images
 
 .PHONY: gitops
+# As e2e/kube is built, whose packages serve here too.
+gitops: export GOFLAGS += -gcflags=all=-dwarf=false
 gitops: build ## Let Argo CD's own code and Flux's own controllers apply our objects, compare them and judge their health (as root)
 	@$(STEP) "health for Argo CD and Flux" env CGO_ENABLED=0 go -C e2e/gitops test -trimpath -count=1 .
 	@$(STEP) "Flux's controllers" env CGO_ENABLED=0 go -C e2e/gitops/flux build -trimpath -ldflags "-s -w" -o "$(FLUX)/" tool

@@ -117,9 +117,10 @@ func (b built) make() error {
 	}
 	// A running cluster keeps the program that it started with: the new one gets the name only when it is whole.
 	fresh := filepath.Join(b.folder(), "."+b.name+".new")
-	command := exec.Command("go", "build", "-modfile", versions, "-trimpath", "-ldflags", flags, "-o", fresh, b.target)
+	command := exec.Command("go", "build", "-modfile", versions, "-trimpath", "-gcflags", "all=-dwarf=false", "-ldflags", flags, "-o", fresh, b.target)
 	command.Dir = filepath.Join(sources, b.module)
-	command.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false")
+	// The compiler is short-lived, and need not collect its garbage as often as a server.
+	command.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false", "GOGC=400")
 	command.Stdout, command.Stderr = os.Stdout, os.Stderr
 	// The compiler goes on when this call is killed. Until then nobody else may write the same file.
 	command.ExtraFiles = []*os.File{held}
