@@ -17,6 +17,7 @@ mod open;
 mod options;
 pub mod planted;
 mod rebuild;
+mod record_headers;
 mod recover;
 #[cfg(test)]
 #[path = "../tests/store/samples.rs"]

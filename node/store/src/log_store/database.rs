@@ -12,6 +12,7 @@ use crate::Options;
 use crate::codec::{self, CodecError, Record};
 use crate::keys;
 use crate::options::of_either_database;
+use crate::record_headers::{self, DamagedHeader};
 use crate::types::{Entry, LogId, Vote};
 
 /// Why the log could not be opened or read.
@@ -23,6 +24,9 @@ pub enum LogError {
          empty its data folder, so that it joins as a new member"
     )]
     Open(#[source] rocksdb::Error),
+    /// RocksDB must not try to.
+    #[error(transparent)]
+    Header(#[from] DamagedHeader),
     /// RocksDB cannot read or write it.
     #[error(
         "failed to access the log; if it is damaged, empty the data folder, so that this node joins as a new member"
@@ -101,6 +105,7 @@ fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 2] {
 
 /// Opens the database in `folder`; also the options, which carry its statistics.
 pub(super) fn open(folder: &Path, settings: &Options, cache: &Cache) -> Result<(DB, rocksdb::Options), LogError> {
+    record_headers::check(folder)?;
     let options = options(settings);
     let database = DB::open_cf_descriptors(&options, folder, families(settings, cache)).map_err(LogError::Open)?;
     let format = database

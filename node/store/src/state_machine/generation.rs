@@ -14,6 +14,7 @@ use super::recent::RecentRows;
 use crate::Options;
 use crate::codec::{self, AppliedRow, CodecError, Record};
 use crate::keys::{self, Family};
+use crate::record_headers::{self, DamagedHeader};
 
 /// Why a row of the state could not be read.
 #[derive(Debug, thiserror::Error)]
@@ -82,6 +83,9 @@ pub enum GenerationError {
         #[source]
         source: rocksdb::Error,
     },
+    /// RocksDB must not try to.
+    #[error(transparent)]
+    Header(#[from] DamagedHeader),
     /// Its format cannot be written.
     #[error("failed to write the format of the state")]
     Write(#[source] rocksdb::Error),
@@ -141,6 +145,7 @@ pub(crate) const LARGE_VALUE_BYTES: usize = 4 << 10;
 impl Generation {
     /// Opens the state in `folder`, or makes an empty one.
     pub(crate) fn open(folder: &Path, settings: &Options, cache: &Cache) -> Result<Self, GenerationError> {
+        record_headers::check(folder)?;
         let database =
             DB::open_cf_descriptors(&options(settings), folder, families(settings, cache)).map_err(|source| {
                 GenerationError::Open {
@@ -162,6 +167,7 @@ impl Generation {
 
     /// Reads how far the state in `folder` is, without changing it.
     pub(crate) fn peek(folder: &Path) -> Result<AppliedRow, GenerationError> {
+        record_headers::check(folder)?;
         let names = Family::ALL.map(Family::name);
         let options = rocksdb::Options::default();
         let database =

@@ -304,3 +304,22 @@ async fn damaged_volume_gives_what_was_written_or_is_refused_with_what_to_do() {
         "only {refused} of {damages} volumes were refused"
     );
 }
+
+#[tokio::test]
+async fn record_that_a_flip_marks_as_recycled_is_refused_and_not_read_for_ever() {
+    const HEADER_BYTES: usize = 7;
+    for (database, name) in [("log", ".log"), ("log", "MANIFEST"), ("state", "MANIFEST")] {
+        let volume = tempfile::tempdir().expect("a folder");
+        fill(volume.path()).await;
+        let mut paths = files(&volume.path().join(database)).into_iter().map(|(path, _)| path);
+        let path = paths
+            .find(|path| path.to_string_lossy().contains(name))
+            .expect("there is one");
+        let mut bytes = fs::read(&path).expect("a file");
+        let second_record = HEADER_BYTES + usize::from(u16::from_le_bytes([bytes[4], bytes[5]]));
+        bytes[second_record + HEADER_BYTES - 1] ^= 0b100;
+        fs::write(&path, bytes).expect("damaged");
+        let refused = start(volume.path()).await.expect_err("it is refused");
+        assert!(refused.contains(&format!("{} is damaged", path.display())), "{refused}");
+    }
+}
