@@ -6,7 +6,7 @@
 //! | write-ahead log | synced with each batch: what is acknowledged is on the disk | none: what a crash takes is applied again from the log |
 //! | after a crash | a torn end is cut off, damage before it refuses to open | as of the last flush |
 //! | flush | each family by itself | all families at once |
-//! | compression | none | none at first, then LZ4, and Zstandard where rows come to rest |
+//! | compression | none | none at first, then LZ4, and Zstandard where history and audit come to rest |
 //! | large values | with the others | in files of their own |
 //!
 //! - **A torn end** is what a crash leaves, and was never acknowledged. RocksDB could also open a log up to its first damage ("point in
@@ -16,8 +16,11 @@
 //! - **Compactions** of the state wait for twice as many files as usual: its keys are written in no order, so that each one writes most of
 //!   the next level again.
 //! - **Four background jobs** for the state, which RocksDB makes one flush and up to three compactions. With one compaction, a long one of
-//!   large values lets the files of the other families pile up until RocksDB holds writes back.
-//! - **No compression** of what is soon purged, or written anew by the next compaction.
+//!   large values lets the files of the other families pile up until RocksDB holds writes back: 366 times while 1 GiB was written.
+//! - **No compression** of what is soon purged, or written anew by the next compaction: about 6 % more writes.
+//! - **Small blocks and LZ4** for live rows, which are looked up one by one, and **indexes and filters in parts**, so that a look-up which
+//!   misses the cache reads a few KiB of them and not those of a whole file. Together, over 500,000 keys: 3.1 times the reads and 1.4 times
+//!   the writes of 16 KiB with Zstandard.
 //! - **Zstandard** at its lowest level takes half the time of the usual one, for a tenth more bytes.
 
 /// How much memory and disk the store takes. The defaults keep an idle node under 100 MiB.

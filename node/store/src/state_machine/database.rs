@@ -1,6 +1,6 @@
 //! How the RocksDB of the state is set; `options.rs` says why.
 
-use rocksdb::{BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType};
+use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType};
 
 use super::generation::LARGE_VALUE_BYTES;
 use crate::Options;
@@ -22,18 +22,24 @@ pub(super) fn options(settings: &Options) -> rocksdb::Options {
 
 pub(super) fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 3] {
     Family::ALL.map(|family| {
+        let (block_bytes, at_rest) = match family {
+            Family::State => (4 << 10, DBCompressionType::Lz4),
+            Family::History | Family::Audit => (16 << 10, DBCompressionType::Zstd),
+        };
         let mut blocks = BlockBasedOptions::default();
         blocks.set_block_cache(cache);
         blocks.set_cache_index_and_filter_blocks(true);
         blocks.set_pin_l0_filter_and_index_blocks_in_cache(true);
-        blocks.set_block_size(16 << 10);
+        blocks.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+        blocks.set_partition_filters(true);
+        blocks.set_block_size(block_bytes);
         blocks.set_bloom_filter(10.0, false);
         let mut options = rocksdb::Options::default();
         options.set_write_buffer_size(settings.state_write_buffer_bytes / 2);
         options.set_max_write_buffer_number(2);
         options.set_level_zero_file_num_compaction_trigger(8);
         options.set_compression_per_level(&[DBCompressionType::None, DBCompressionType::Lz4]);
-        options.set_bottommost_compression_type(DBCompressionType::Zstd);
+        options.set_bottommost_compression_type(at_rest);
         options.set_bottommost_compression_options(ZLIB_WINDOW_BITS, ZSTD_LEVEL, 0, 0, true);
         options.set_block_based_table_factory(&blocks);
         match family {

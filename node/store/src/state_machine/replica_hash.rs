@@ -8,7 +8,7 @@ use confman_core::digest::Digest;
 use confman_core::proposal::{Checkpoint, CompareReplicas};
 use sha2::{Digest as _, Sha256};
 
-/// The version that writes here.
+/// The version that writes here. A build that changes the golden bytes of a row needs another one.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The hash so far, and the one of the last comparison.
