@@ -30,7 +30,7 @@ fn no_promise_is_broken_while_nodes_die_stand_still_and_lose_sight_of_each_other
 fn no_promise_is_broken_while_disks_and_links_fail() {
     run(&[
         "--kinds",
-        "slow-link,slow-sync,failed-sync,full-disk,lost-volume,handover,clock-step",
+        "slow-link,slow-sync,failed-sync,full-disk,no-byte-left,lost-volume,handover,clock-step",
     ]);
 }
 

@@ -38,6 +38,8 @@ pub enum Kind {
     FailedSync,
     /// The leader's volume is full.
     FullDisk,
+    /// Another node has not a byte left, and is restarted so: it must come back once there is room.
+    NoByteLeft,
     /// The leader's volume loses what was not synced.
     PowerCutOfLeader,
     /// All volumes lose what was not synced, at once.

@@ -147,6 +147,7 @@ impl Nemesis<'_> {
             Kind::SlowSync => self.slow_sync(leader).await,
             Kind::FailedSync => self.fail_sync(leader).await,
             Kind::FullDisk => self.fill(leader, Sign::Full(since)).await,
+            Kind::NoByteLeft => self.leave_no_byte(follower).await,
             Kind::PowerCutOfLeader => self.cut_power(&[leader]).await,
             Kind::PowerCutOfAll => self.cut_power(&self.cluster.all().collect::<Vec<_>>()).await,
             Kind::LostVolume => self.lose_volume(follower).await,
@@ -265,22 +266,49 @@ impl Nemesis<'_> {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         let injected = tracer.injected()?;
-        let deadline = Instant::now() + END;
-        let mut ended = self.cluster.process(node)?.ended()?;
-        while ended.is_none() && injected > 0 && Instant::now() < deadline {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-            ended = self.cluster.process(node)?.ended()?;
-        }
-        if ended.is_none() && injected > 0 {
+        let has_ended = injected > 0 && self.ends_within(node, END).await?;
+        if injected > 0 && !has_ended {
             let evidence = format!("node {node} ran on for {} s after a sync had failed", END.as_secs());
             self.violations
                 .push(Violation::new(Broken::SurvivedFailedSync, evidence));
         }
         drop(tracer);
-        self.cluster.kill(node);
-        self.cluster.start_node(node)?;
+        self.restart(node)?;
         self.cluster.wait_ready().await?;
-        Ok(injected > 0 && ended.is_some())
+        Ok(has_ended)
+    }
+
+    async fn ends_within(&mut self, node: usize, longest: Duration) -> anyhow::Result<bool> {
+        let deadline = Instant::now() + longest;
+        while Instant::now() < deadline {
+            if self.cluster.process(node)?.ended()?.is_some() {
+                return Ok(true);
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        Ok(false)
+    }
+
+    fn restart(&mut self, node: usize) -> anyhow::Result<()> {
+        self.cluster.kill(node);
+        self.cluster.start_node(node)
+    }
+
+    /// A node that runs may have room in the files that it has open; one that starts needs new ones.
+    async fn leave_no_byte(&mut self, node: usize) -> anyhow::Result<bool> {
+        self.cluster.volume(node).fill_to_the_brim()?;
+        self.linger().await;
+        self.restart(node)?;
+        let has_ended = self.ends_within(node, LONGEST).await?;
+        let said = std::fs::read_to_string(self.cluster.process(node)?.log()).context("read the log")?;
+        anyhow::ensure!(
+            !said.contains("joins as a new member"),
+            "node {node} takes a full volume for a damaged one:\n{said}"
+        );
+        self.cluster.volume(node).make_room()?;
+        self.restart(node)?;
+        self.cluster.wait_ready().await?;
+        Ok(has_ended)
     }
 
     async fn fill(&mut self, node: usize, sign: Sign) -> anyhow::Result<bool> {

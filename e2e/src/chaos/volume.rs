@@ -1,7 +1,7 @@
 //! The volume of a node: an ext4 file system of its own in a file, which can fill up, and lose its power.
 
 use std::fs::File;
-use std::io::Write as _;
+use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -74,6 +74,17 @@ impl Volume {
         fallocate.arg("-l").arg(free.saturating_sub(LEFT).to_string());
         run_command(fallocate.arg(self.mounted.join("ballast")))?;
         Ok(())
+    }
+
+    /// Takes the little too.
+    pub fn fill_to_the_brim(&self) -> anyhow::Result<()> {
+        self.fill()?;
+        let ballast = File::options().append(true).open(self.mounted.join("ballast"));
+        let mut ballast = ballast.context("open what takes the room")?;
+        match std::io::copy(&mut std::io::repeat(0), &mut ballast) {
+            Err(error) if error.kind() == ErrorKind::StorageFull => Ok(()),
+            other => other.map(drop).context("take the last room"),
+        }
     }
 
     /// Gives the room back.

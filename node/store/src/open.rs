@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use confman_core::causes::with_causes;
 use rocksdb::Cache;
 
 use crate::backup::BackupSource;
@@ -35,6 +36,12 @@ pub enum OpenError {
         /// What the system says.
         #[source]
         source: io::Error,
+    },
+    /// The volume has no room for the files that a start makes.
+    #[error("the volume of {} is full; give it more room, and delete nothing in that folder: this node then goes on where it was", folder.display())]
+    Full {
+        /// The folder.
+        folder: PathBuf,
     },
     /// The identity or the lock.
     #[error(transparent)]
@@ -118,6 +125,20 @@ pub fn open(folder: &Path, options: &Options) -> Result<Store, OpenError> {
 
 /// The same for who holds the lock.
 pub(crate) fn open_locked(folder: &Path, options: &Options, lock: Arc<FolderLock>) -> Result<Store, OpenError> {
+    open_parts(folder, options, lock).map_err(|error| {
+        // RocksDB passes on what the system says as text only. The advice for damage would have a sound volume emptied.
+        let told = with_causes(&error);
+        if told.contains("No space left on device") || told.contains("quota exceeded") {
+            OpenError::Full {
+                folder: folder.to_owned(),
+            }
+        } else {
+            error
+        }
+    })
+}
+
+fn open_parts(folder: &Path, options: &Options, lock: Arc<FolderLock>) -> Result<Store, OpenError> {
     let [log_folder, state_folder, snapshots_folder] = ["log", "state", "snapshots"].map(|name| folder.join(name));
     let is_new = !log_folder.exists() && !state_folder.exists();
     // Before the floor: a new one would overwrite what this node has acknowledged.

@@ -102,10 +102,7 @@ pub enum RebuildError {
     #[error("the cluster cannot be recovered: {0}")]
     Refused(String),
     /// An interrupted run made something else.
-    #[error(
-        "an interrupted run has made {made}; run it again with the same arguments, or remove {} to begin anew",
-        folder.display()
-    )]
+    #[error("an interrupted run has made {made} in {}; remove nothing, and run it again with the same arguments", folder.display())]
     OtherRun {
         /// What it made.
         made: String,
