@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use confman_api::cluster::BackupView;
 use confman_api::internal::{BackupStatus, FailedBackup};
 use confman_core::causes::with_causes;
-use confman_core::ids::Timestamp;
+use confman_core::ids::{ClusterId, Timestamp};
 use confman_store::backup::{BackupError, BackupSource};
 use confman_store::{SnapshotDir, SnapshotFile, StateReader, snapshot};
 use tokio::sync::{Mutex, watch};
@@ -244,6 +244,13 @@ impl Backups {
         place: &mut Option<String>,
     ) -> Result<BackupView, TakeError> {
         let cluster = self.inner.state.cluster().ok_or(TakeError::NotInitialised)?;
+        // First: they may have the room that this one needs.
+        if let Err(error) = remove_incomplete(destination, &cluster.cluster_id).await {
+            tracing::warn!(
+                error = with_causes(&error),
+                "backups that were never completed cannot be removed"
+            );
+        }
         let taken_at = now();
         let source = self.inner.source.clone();
         let path = log.to_owned();
@@ -284,7 +291,7 @@ impl Backups {
         Ok(backup.view())
     }
 
-    /// Removes those that are too many, but never the one that was `just_taken`, and what was not completed in a day.
+    /// Removes those that are too many, but never the one that was `just_taken`.
     async fn prune(&self, destination: &Destination, just_taken: &BackupView) -> Result<(), TakeError> {
         let cluster = &just_taken.cluster_id;
         let found = manifest::list(destination, Some(cluster)).await?;
@@ -296,19 +303,21 @@ impl Backups {
             destination.delete(&old.place(manifest::FILE)).await?;
             destination.delete_folder(&old.place("")).await?;
         }
-        let a_day_ago = Timestamp::from_millis(just_taken.taken_at.as_millis() - 24 * 3_600_000);
-        let a_day_ago = manifest::name_of(a_day_ago, 0);
-        for name in destination.folders(cluster.as_str()).await? {
-            let place = format!("{cluster}/{name}");
-            let is_known = found.iter().any(|backup| backup.name == name);
-            if !is_known && name < a_day_ago && destination.get(&format!("{place}/{}", manifest::FILE)).await?.is_none()
-            {
-                tracing::info!(name, "removing a backup that was never completed");
-                destination.delete_folder(&place).await?;
-            }
-        }
         Ok(())
     }
+}
+
+/// Removes the backups of `cluster` that were not completed in a day.
+async fn remove_incomplete(destination: &Destination, cluster: &ClusterId) -> Result<(), DestinationError> {
+    let a_day_ago = manifest::name_of(Timestamp::from_millis(now().as_millis() - 24 * 3_600_000), 0);
+    for name in destination.folders(cluster.as_str()).await? {
+        let place = format!("{cluster}/{name}");
+        if name < a_day_ago && destination.get(&format!("{place}/{}", manifest::FILE)).await?.is_none() {
+            tracing::info!(name, "removing a backup that was never completed");
+            destination.delete_folder(&place).await?;
+        }
+    }
+    Ok(())
 }
 
 /// The files of a snapshot: names in a backup, where they are, and the CRC-32C of those that have one.

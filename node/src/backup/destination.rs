@@ -135,7 +135,7 @@ impl Destination {
                 let parent = make_parent(&path).await?;
                 let mut written = fs::File::create(&aside).await.map_err(file("create", &aside))?;
                 written.write_all(bytes).await.map_err(file("write", &aside))?;
-                written.sync_all().await.map_err(file("sync", &aside))?;
+                finish(written, &aside).await?;
                 fs::rename(&aside, &path).await.map_err(file("rename", &aside))?;
                 sync_folder(&parent).await
             }
@@ -159,7 +159,7 @@ impl Destination {
                 while let Some(piece) = read.next(&mut source, from).await? {
                     written.write_all(&piece).await.map_err(file("write", &path))?;
                 }
-                written.sync_all().await.map_err(file("sync", &path))?;
+                finish(written, &path).await?;
                 sync_folder(&parent).await?;
             }
             Self::Bucket { store, prefix } => {
@@ -232,7 +232,7 @@ impl Destination {
                 }
             }
         }
-        written.sync_all().await.map_err(file("sync", to))?;
+        finish(written, to).await?;
         Ok(read.sha256())
     }
 
@@ -249,7 +249,9 @@ impl Destination {
                     Err(error) => return Err(file("list", &path)(error)),
                 };
                 while let Some(entry) = entries.next_entry().await.map_err(file("list", &path))? {
-                    if entry.file_type().await.map_err(file("list", &path))?.is_dir() {
+                    let is_folder = entry.file_type().await.map_err(file("list", &path))?.is_dir();
+                    // That one belongs to the file system, and only root may look into it.
+                    if is_folder && entry.file_name() != "lost+found" {
                         found.push(entry.file_name().to_string_lossy().into_owned());
                     }
                 }
@@ -366,26 +368,16 @@ async fn make_parent(path: &Path) -> Result<PathBuf, DestinationError> {
     Ok(parent)
 }
 
+/// Makes `written` durable. Tokio writes the last piece behind the caller's back, and only `flush` tells whether that failed.
+async fn finish(mut written: fs::File, path: &Path) -> Result<(), DestinationError> {
+    written.flush().await.map_err(file("write", path))?;
+    written.sync_all().await.map_err(file("sync", path))
+}
+
 async fn sync_folder(path: &Path) -> Result<(), DestinationError> {
     let opened = fs::File::open(path).await.map_err(file("open", path))?;
     opened.sync_all().await.map_err(file("sync", path))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_folders_and_buckets_are_places() {
-        let refused = |url| {
-            let error = Destination::parse(url).expect_err("it is refused");
-            error.to_string()
-        };
-        assert!(refused("file://backups").contains("begins with /"));
-        assert!(refused("https://example.org").contains("neither file nor s3"));
-        assert!(refused("s3:///prefix").contains("bucket is missing"));
-        assert!(
-            matches!(Destination::parse("file:///backups"), Ok(Destination::Folder(folder)) if folder == Path::new("/backups"))
-        );
-    }
-}
+mod tests;
