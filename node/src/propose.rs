@@ -29,8 +29,8 @@ use crate::clock::{Clock, now};
 use crate::http::trace::{Trace, traceparent};
 use crate::judge::Judge;
 use crate::metrics::Metrics;
-use crate::raft::Raft;
 use crate::raft::forward::{Forwarded, Forwarder};
+use crate::raft::{Raft, leadership};
 use crate::room::Room;
 use crate::spans::Span;
 
@@ -297,7 +297,8 @@ impl Proposer {
         let traceparent = span.ids().map(traceparent);
         let started = Instant::now();
         let write = Forwarded { traceparent, ..write };
-        let attempt = self.inner.forwarder.send(id, member, write).await;
+        let is_replaced = || leadership::leader(&self.inner.raft).is_some_and(|(leader, _)| leader != id);
+        let attempt = self.inner.forwarder.send(id, member, write, is_replaced).await;
         self.inner.metrics.forwarded(started.elapsed());
         attempt
     }

@@ -64,7 +64,8 @@ impl Room {
         self.here_is_short() || self.inner.others_are_short.load(Ordering::Relaxed)
     }
 
-    fn here_is_short(&self) -> bool {
+    /// True while it is the volume of this node that lacks room.
+    pub fn here_is_short(&self) -> bool {
         self.inner.is_short.load(Ordering::Relaxed)
     }
 

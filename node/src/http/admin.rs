@@ -109,6 +109,14 @@ pub async fn take_snapshot(app: &App, call: &Call, body: Body) -> Result<Respons
     let taken = taken
         .metrics(move |metrics| index_of(metrics.snapshot) >= applied, "the snapshot")
         .await;
+    if app.room.here_is_short() {
+        // What is kept for members that lag is worth less than writes: they get the snapshot. Raft purges nothing beyond that.
+        app.raft
+            .trigger()
+            .purge_log(applied)
+            .await
+            .map_err(|error| failed(&error))?;
+    }
     let status = if taken.is_ok() {
         StatusCode::OK
     } else {

@@ -33,11 +33,18 @@ impl Parts {
         tracker.spawn(leadership::follow(self.raft.clone(), leads, stop()));
         let stats = self.volume.stats.clone();
         tracker.spawn(handover::when_disk_hangs(self.raft.clone(), stats, stop()));
+        let unreadable = self.peers.unreadable_snapshot();
+        tracker.spawn(handover::when_snapshot_is_unreadable(
+            self.raft.clone(),
+            unreadable,
+            stop(),
+        ));
         tracker.spawn(self.webhooks.clone().run(leading.clone(), stop()));
         tracker.spawn(self.app.membership.clone().tend(leading.clone(), stop()));
         let (room, reporter) = (self.app.room.clone(), self.app.reporter.clone());
         tracker.spawn(room.ask_others(reporter, leading.clone(), stop()));
         let comparer = comparison::Comparer {
+            state: self.volume.reader.clone(),
             reporter: self.app.reporter.clone(),
             proposer: self.proposer.clone(),
             metrics: self.app.metrics.clone(),

@@ -50,6 +50,7 @@ pub(super) struct Volume {
 pub(super) struct Parts {
     pub(super) volume: Volume,
     pub(super) raft: Raft,
+    pub(super) peers: Peers,
     pub(super) proposer: Proposer,
     pub(super) bootstrap: Bootstrap,
     pub(super) ballot: Ballot,
@@ -104,7 +105,7 @@ impl Parts {
         let membership = Membership::new(raft.clone(), peers.clone(), volume.reader.clone());
         let bootstrap = BootstrapParts {
             raft: raft.clone(),
-            peers,
+            peers: peers.clone(),
             proposer: proposer.clone(),
             state: volume.reader.clone(),
             identity: volume.identity.clone(),
@@ -142,6 +143,7 @@ impl Parts {
         Ok(Self {
             volume,
             raft,
+            peers,
             proposer,
             bootstrap,
             ballot: Ballot::default(),

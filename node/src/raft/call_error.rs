@@ -12,7 +12,7 @@ use tonic::{Code, Status};
 pub enum CallError {
     /// There is no connection: nothing was sent.
     NotConnected(String),
-    /// The peer is another node, of another cluster, or speaks another protocol: it has not looked at the body.
+    /// The peer is another node, of another cluster, speaks another protocol, or has no room: it has done nothing.
     Refused(String),
     /// Anything else; the peer may have acted.
     Broken(String),

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use confman_core::digest::Digest;
 use confman_core::proposal::{Checkpoint, Command, CompareReplicas};
+use confman_store::StateReader;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
@@ -18,6 +19,8 @@ use crate::propose::Proposer;
 
 /// What a leader compares with.
 pub struct Comparer {
+    /// Knows how far the members were at the last comparison.
+    pub state: StateReader,
     /// Asks the members.
     pub reporter: Reporter,
     /// Writes the comparison.
@@ -29,6 +32,7 @@ pub struct Comparer {
 /// Has the replicas compared while this node leads, until `stop`.
 pub async fn run(comparer: Comparer, interval: Duration, leading: watch::Receiver<bool>, stop: CancellationToken) {
     let Comparer {
+        state,
         reporter,
         proposer,
         metrics,
@@ -63,7 +67,7 @@ pub async fn run(comparer: Comparer, interval: Duration, leading: watch::Receive
         }
         let comparison = CompareReplicas {
             agreed,
-            kept: reporter.kept(),
+            kept: reporter.kept(&state),
         };
         match proposer.propose_here(Command::CompareReplicas(comparison)).await {
             Ok(_) => is_unconfirmed = is_written,

@@ -5,6 +5,7 @@ mod serve;
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -25,6 +26,9 @@ pub(crate) use serve::{Leader, serve};
 /// The leader gives up a write by itself; this is for a leader that does not answer at all.
 const MARGIN: Duration = Duration::from_secs(2);
 
+/// How long a leader may still answer after another one is known.
+const GRACE: Duration = Duration::from_millis(500);
+
 /// A write for the leader.
 pub(crate) struct Forwarded {
     /// The encoded proposal.
@@ -39,6 +43,8 @@ pub(crate) struct Forwarded {
 struct Job {
     write: Forwarded,
     answer: oneshot::Sender<Attempt>,
+    /// Set by whoever comes first: the stream that sends it, or the writer that takes it back.
+    is_taken: Arc<AtomicBool>,
 }
 
 /// The stream to each leader there was, by its id and address.
@@ -64,21 +70,41 @@ impl Forwarder {
         }
     }
 
-    /// Asks the leader `id` to write.
-    pub(crate) async fn send(&self, id: NodeId, member: &Member, write: Forwarded) -> Attempt {
+    /// Asks the leader `id` to write. One that has lost its power closes no connection, so the wait ends too once it `is_replaced`.
+    pub(crate) async fn send(
+        &self,
+        id: NodeId,
+        member: &Member,
+        write: Forwarded,
+        is_replaced: impl Fn() -> bool,
+    ) -> Attempt {
         let Some(lane) = self.lane(id, member) else {
             return Attempt::NotLeader;
         };
-        let (answer, wait) = oneshot::channel();
-        if lane.send(Job { write, answer }).await.is_err() {
+        let (answer, mut wait) = oneshot::channel();
+        let is_taken = Arc::<AtomicBool>::default();
+        let job = Job {
+            write,
+            answer,
+            is_taken: Arc::clone(&is_taken),
+        };
+        if lane.send(job).await.is_err() {
             return Attempt::NotLeader;
         }
         let limit = limits::WRITE_TIME.time() + MARGIN;
-        match tokio::time::timeout(limit, wait).await {
-            Ok(Ok(attempt)) => attempt,
-            Ok(Err(_)) => Attempt::Unknown("the node is stopping".to_owned()),
-            Err(_) => Attempt::Unknown(format!("the leader did not answer within {} ms", limit.as_millis())),
+        let (mut waited, mut was_replaced) = (Duration::ZERO, false);
+        while waited < limit {
+            match tokio::time::timeout(GRACE, &mut wait).await {
+                Ok(Ok(attempt)) => return attempt,
+                Ok(Err(_)) => return Attempt::Unknown("the node is stopping".to_owned()),
+                Err(_) if is_replaced() && !is_taken.swap(true, Ordering::Relaxed) => return Attempt::NotLeader,
+                Err(_) if was_replaced => {
+                    return Attempt::Unknown("the leader was replaced before it answered".to_owned());
+                }
+                Err(_) => (waited, was_replaced) = (waited + GRACE, is_replaced()),
+            }
         }
+        Attempt::Unknown(format!("the leader did not answer within {} ms", limit.as_millis()))
     }
 
     fn lane(&self, id: NodeId, member: &Member) -> Option<mpsc::Sender<Job>> {

@@ -1,12 +1,14 @@
 //! Before a planned stop the leader gives its leadership to the voter that is closest to it, so that writers wait for a
 //! message instead of for an election.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_store::types::NodeId;
 use confman_store::{StoreStats, TypeConfig};
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver as _;
+use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use super::Raft;
@@ -20,6 +22,9 @@ const ASK_AGAIN: Duration = Duration::from_millis(250);
 const RECENTLY: Duration = Duration::from_secs(1);
 /// A voter that lacks more entries would keep writers waiting.
 const FEW_ENTRIES: u64 = 10_000;
+
+/// Where no voter can send a snapshot, they take turns no faster than this.
+const SHORTEST_TURN: Duration = Duration::from_secs(10);
 
 /// Log entries that may wait for the disk, in bytes.
 const MOST_QUEUED_BYTES: u64 = 128 << 20;
@@ -77,6 +82,15 @@ pub async fn when_disk_hangs(raft: Raft, stats: StoreStats, stop: CancellationTo
     }
 }
 
+/// Hands the leadership over whenever the snapshot of this node is `unreadable`, until `stop`: nobody could join under it. It does not stop,
+/// for the member that waits for the snapshot is missing already, and the others need this vote.
+pub async fn when_snapshot_is_unreadable(raft: Raft, unreadable: Arc<Notify>, stop: CancellationToken) {
+    while stop.run_until_cancelled(unreadable.notified()).await.is_some() {
+        hand_over(&raft, |_| true).await;
+        stop.run_until_cancelled(tokio::time::sleep(SHORTEST_TURN)).await;
+    }
+}
+
 /// The leader, once it is another node than this one; none after `patience`.
 async fn another_leader(raft: &Raft, patience: Duration) -> Option<NodeId> {
     let own = *raft.node_id();
@@ -110,9 +124,12 @@ pub fn best_voter(raft: &Raft, may: impl Fn(NodeId) -> bool) -> Option<NodeId> {
     if !metrics.state.is_leader() {
         return None;
     }
+    // Who waits for a snapshot cannot win, and a leader that has offered its place leads no more.
+    let purged = metrics.purged.map(|purged| purged.index);
     metrics
         .membership_config
         .voter_ids()
         .filter(|id| *id != own && may(*id) && was_heard_lately(&metrics, *id))
+        .filter(|id| matched_index(&metrics, *id) >= purged)
         .max_by_key(|id| matched_index(&metrics, *id))
 }

@@ -16,6 +16,7 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{SnapshotResponse, StreamAppendError, TransferLeaderResponse};
+use tokio::sync::Notify;
 use tonic::{Status, Streaming};
 
 use super::call_error::CallError;
@@ -37,6 +38,7 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
     async fn new_client(&mut self, target: NodeId, node: &Member) -> Peer {
         Peer {
             clients: self.member(target, node),
+            unreadable_snapshot: self.unreadable_snapshot(),
         }
     }
 
@@ -45,7 +47,10 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
             append: clients.control.clone(),
             ..clients
         });
-        Peer { clients }
+        Peer {
+            clients,
+            unreadable_snapshot: self.unreadable_snapshot(),
+        }
     }
 }
 
@@ -53,6 +58,7 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
 pub struct Peer {
     /// None when the member's address is unusable.
     clients: Option<MemberClients>,
+    unreadable_snapshot: Arc<Notify>,
 }
 
 impl Peer {
@@ -135,9 +141,14 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        let client = &mut self.clients()?.snapshot;
+        let MemberClients {
+            snapshot: client,
+            health,
+            ..
+        } = self.clients()?;
         let offer = Frame::new(wire::encode_snapshot_manifest(snapshot.snapshot.manifest()));
-        let there = within(SETUP_TIMEOUT, client.offer_snapshot(offer)).await?.into_inner();
+        let there = within(SETUP_TIMEOUT, client.offer_snapshot(offer)).await;
+        let there = there.inspect_err(|error| health.failed(error))?.into_inner();
         let SnapshotFilesThere { numbers: there } = there.read().map_err(CallError::from)?;
         let (frames, reading) = snapshot_frames(vote, snapshot.snapshot, there);
         let sending = client.snapshot(tokio_stream::wrappers::ReceiverStream::new(frames));
@@ -150,6 +161,8 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         };
         // A local read error shows itself to the receiver as a stream that ends early; ours is the better message.
         if let Ok(Err(error)) = reading.await {
+            tracing::error!(%error, "the snapshot of this node cannot be read");
+            self.unreadable_snapshot.notify_waiters();
             return Err(CallError::Broken(format!("the snapshot cannot be read: {error}")).into());
         }
         let response = answer.map_err(CallError::from)?;

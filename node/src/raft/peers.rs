@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use confman_store::Member;
 use confman_store::types::NodeId;
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 
@@ -24,6 +25,7 @@ pub struct Peers {
     speaker: Speaker,
     connector: Connector,
     known: Arc<Mutex<HashMap<(NodeId, String), Known>>>,
+    unreadable_snapshot: Arc<Notify>,
 }
 
 /// What is kept for one member.
@@ -55,6 +57,7 @@ impl Peers {
             speaker,
             connector,
             known: Arc::default(),
+            unreadable_snapshot: Arc::default(),
         }
     }
 
@@ -66,6 +69,11 @@ impl Peers {
     /// How connections are made.
     pub fn connector(&self) -> &Connector {
         &self.connector
+    }
+
+    /// Notified whenever a peer needs the snapshot of this node, and that cannot be read.
+    pub fn unreadable_snapshot(&self) -> Arc<Notify> {
+        Arc::clone(&self.unreadable_snapshot)
     }
 
     /// Clients for `member`; none for an address that is no address.

@@ -7,7 +7,7 @@ use confman_api::cluster::{ClusterMemberView, ClusterStatusView, DiskView, Membe
 use confman_core::cluster::ClusterRecord;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use confman_store::types::NodeId;
-use confman_store::{Member, StoreStats};
+use confman_store::{Member, StateReader, StoreStats};
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::time::timeout;
 
@@ -71,12 +71,22 @@ impl Reporter {
         }
     }
 
-    /// Up to which committed entry each other voter has the log on its disk, as far as this leader knows.
-    pub fn kept(&self) -> BTreeMap<NodeId, u64> {
+    /// Up to which committed entry each voter has the log on its disk, as far as this leader knows, or an earlier one has told `state`.
+    pub fn kept(&self, state: &StateReader) -> BTreeMap<NodeId, u64> {
+        let applied = state.applied().map_or(0, |position| position.index);
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
-        let others = metrics.membership_config.voter_ids().filter(|id| *id != metrics.id);
-        let kept = others.map(|id| (id, self.peers.kept_by(id)));
+        let known = |id| {
+            if id == metrics.id {
+                applied.min(self.stats.durable_index())
+            } else {
+                self.peers.kept_by(id)
+            }
+        };
+        let kept = metrics
+            .membership_config
+            .voter_ids()
+            .map(|id| (id, known(id).max(state.kept_by(id))));
         kept.filter(|(_, index)| *index > 0).collect()
     }
 

@@ -108,6 +108,17 @@ impl Peer for PeerService {
     async fn offer_snapshot(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         let manifest = wire::decode_snapshot_manifest(request.into_inner().body).map_err(undecodable)?;
         let numbers = self.inbox.there(&manifest);
+        let missing = (0..)
+            .zip(&manifest.files)
+            .filter(|(number, _)| numbers.binary_search(number).is_err());
+        let needed = missing.map(|(_, file)| file.length).fold(0, u64::saturating_add);
+        let free = self.reporter.own().free_bytes;
+        // It would fill the volume to the last byte, at each try.
+        if needed > free {
+            return Err(Status::failed_precondition(format!(
+                "it needs {needed} bytes for the snapshot beside its old state, and {free} are free: give it a larger volume, or an empty one"
+            )));
+        }
         Ok(Response::new(Frame::of(&SnapshotFilesThere { numbers })))
     }
 

@@ -32,6 +32,9 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
     let mut asked_at = None;
     // Where the last snapshots end, the newest last.
     let mut taken = VecDeque::new();
+    // Those of an earlier life are not known, and a node that is restarted often would never purge. At the start all of the log counts
+    // as new.
+    let mut is_overgrown = stats.log_bytes_since_snapshot() > options.log_bytes.saturating_mul(2 * KEPT_SPANS as u64);
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         let (applied, snapshot) = {
             let metrics = raft.metrics();
@@ -44,7 +47,10 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
         if let Some(end) = snapshot.filter(|end| taken.back() != Some(end)) {
             taken.push_back(end);
         }
-        let too_old = (taken.len() > KEPT_SPANS).then(|| taken.pop_front()).flatten();
+        let too_old = (is_overgrown || taken.len() > KEPT_SPANS)
+            .then(|| taken.pop_front())
+            .flatten();
+        is_overgrown &= too_old.is_none();
         let bytes = stats.log_bytes_since_snapshot();
         let is_due = bytes >= options.log_bytes && applied != asked_at;
         let asked = async {

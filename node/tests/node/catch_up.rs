@@ -1,19 +1,29 @@
 //! A node that was away catches up: from the log where it still is, from a snapshot where it is not.
 
+use std::fs;
+use std::os::unix::fs::FileExt as _;
+use std::path::Path;
+
 use confman_core::access::Role;
 use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Call, get};
+use crate::http::{Answer, Call, get};
 use crate::metrics::metric;
+use crate::process::PROGRAM;
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
-/// Writes `key` directly and gives the log index of the write.
-pub(crate) async fn write(cluster: &Cluster, index: u8, key: &str, text: &str) -> u64 {
+/// Writes `key` directly, whatever comes of it.
+pub(crate) async fn try_write(cluster: &Cluster, index: u8, key: &str, text: &str) -> Answer {
     let url = format!("http://{}/api/v1/config/apps/{key}", cluster.http_address(index));
     let call = Call::new(Method::PUT, url, Some(&cluster.reader_key));
-    let written = call.body("text/plain", text).send().await.expect("an answer");
+    call.body("text/plain", text).send().await.expect("an answer")
+}
+
+/// Writes `key` directly and gives the log index of the write.
+pub(crate) async fn write(cluster: &Cluster, index: u8, key: &str, text: &str) -> u64 {
+    let written = try_write(cluster, index, key, text).await;
     assert_eq!(written.status, 200, "{}", written.text);
     written.header("confman-index").parse().expect("an index")
 }
@@ -113,4 +123,54 @@ async fn a_write_to_another_node_sees_the_write_before_it() {
         let changed = send(follower, Method::PUT, &path, workflow).await;
         assert_eq!(changed.status, 200, "{}", changed.text);
     }
+}
+
+/// Waits until the log of `node` begins after `index`.
+async fn wait_purged(cluster: &Cluster, node: u8, index: u64) {
+    eventually("the log is purged", async || {
+        let purged = metric(cluster, node, "confman_raft_purged_index").await?;
+        (purged > index).then_some(()).ok_or(format!("up to {purged}"))
+    })
+    .await;
+}
+
+/// Changes a byte in each snapshot of a data folder, and none in its state.
+fn damage_snapshots(folder: &Path) {
+    for snapshot in fs::read_dir(folder.join("snapshots")).expect("there are snapshots") {
+        let path = snapshot.expect("it can be listed").path().join("files/CURRENT");
+        let file = fs::File::options().write(true).open(path).expect("it is there");
+        file.write_all_at(b"?", 0).expect("it can be written");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_whose_snapshot_is_damaged_lets_another_one_bring_a_member_up() {
+    let mut cluster = cluster(Settings::nodes(3).early_snapshots()).await;
+    let (leader, follower) = (cluster.leader().await, cluster.follower().await);
+    cluster.kill(follower);
+    let missed = write(&cluster, leader, "marker", "begin").await;
+    for number in 0..10 {
+        write(&cluster, leader, &format!("key-{number}"), "x").await;
+    }
+    // It alone brings a snapshot about, so no further one takes the place of that.
+    let last = write(&cluster, leader, "large", &"v".repeat(70_000)).await;
+    wait_purged(&cluster, leader, missed).await;
+    damage_snapshots(&cluster.data_folder(leader));
+    cluster.start_node(follower);
+    cluster.wait_applied(follower, last).await;
+    assert_ne!(cluster.leader().await, leader);
+    assert!(cluster.log(leader).contains("CURRENT is damaged"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_log_that_has_outgrown_its_bound_in_an_earlier_life_is_purged() {
+    let mut cluster = cluster(Settings::nodes(1)).await;
+    let first = write(&cluster, 0, "marker", "begin").await;
+    write(&cluster, 0, "large", &"v".repeat(900_000)).await;
+    // That an entry is committed is noted with the next one.
+    write(&cluster, 0, "marker", "end").await;
+    cluster.kill(0);
+    cluster.run_from_now_on(Path::new(PROGRAM), "CONFMAN_SNAPSHOT_LOG_BYTES", "65536");
+    cluster.start_node(0);
+    wait_purged(&cluster, 0, first).await;
 }

@@ -12,6 +12,7 @@ use confman_store::{SnapshotFile, SnapshotManifest};
 use futures::StreamExt as _;
 use reqwest::Method;
 
+use crate::catch_up;
 use crate::cluster::{Cluster, Settings};
 use crate::http::Call;
 use crate::renewal::{connections, id};
@@ -118,6 +119,34 @@ async fn assert_stops_at_once(cluster: &mut Cluster, node: u8) {
     );
 }
 
+/// Of a snapshot that is one file of `length` bytes.
+fn manifest_of(length: u64) -> SnapshotManifest {
+    SnapshotManifest {
+        meta: SnapshotMeta {
+            last_log_id: None,
+            last_membership: StoredMembership::default(),
+        },
+        files: vec![SnapshotFile {
+            name: "000001.sst".to_owned(),
+            length,
+            crc32c: 0,
+        }],
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_that_does_not_fit_is_refused_before_it_fills_the_volume() {
+    let cluster = Cluster::running(Settings::nodes(3)).await;
+    let (leader, follower) = (cluster.leader().await, cluster.follower().await);
+    let mut client = connections(&cluster, id(&cluster, leader).await, leader, follower)
+        .await
+        .snapshot;
+    let offer = |bytes| Frame::new(wire::encode_snapshot_manifest(&manifest_of(bytes)));
+    client.offer_snapshot(offer(1 << 20)).await.expect("it fits");
+    let refused = client.offer_snapshot(offer(1 << 60)).await.expect_err("it does not");
+    assert!(refused.message().contains("give it a larger volume"), "{refused}");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_that_is_told_to_stop_does_not_wait_for_the_rest_of_a_snapshot() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
@@ -126,20 +155,9 @@ async fn a_follower_that_is_told_to_stop_does_not_wait_for_the_rest_of_a_snapsho
         id(&cluster, leader).await,
         cluster.status(leader).await.expect("it answers").term,
     );
-    let manifest = SnapshotManifest {
-        meta: SnapshotMeta {
-            last_log_id: None,
-            last_membership: StoredMembership::default(),
-        },
-        files: vec![SnapshotFile {
-            name: "000001.sst".to_owned(),
-            length: 1 << 30,
-            crc32c: 0,
-        }],
-    };
     let begin = [
         wire::encode_vote(&Vote::new_committed(term, id)),
-        wire::encode_snapshot_manifest(&manifest),
+        wire::encode_snapshot_manifest(&manifest_of(1 << 30)),
     ];
     let frames = futures::stream::iter(begin.map(Frame::new)).chain(futures::stream::pending());
     let mut connections = connections(&cluster, id, leader, follower).await;
@@ -306,4 +324,23 @@ async fn no_acknowledged_write_is_lost_when_the_leader_dies_under_load() {
             }
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn writes_wait_for_a_silent_leader_only_until_there_is_another() {
+    let mut cluster = catch_up::cluster(Settings::nodes(3)).await;
+    let leader = cluster.leader().await;
+    let (connected, fresh) = ((leader + 1) % 3, (leader + 2) % 3);
+    cluster.kill(fresh);
+    cluster.start_node(fresh);
+    cluster.wait_ready(fresh).await;
+    catch_up::write(&cluster, connected, "word", "before").await;
+    cluster.process(leader).signal("-STOP");
+    let (sent, never_sent) = tokio::join!(
+        catch_up::try_write(&cluster, connected, "word", "sent"),
+        catch_up::try_write(&cluster, fresh, "word", "never sent"),
+    );
+    assert!(sent.text.contains("replaced before it answered"), "{}", sent.text);
+    assert!(!never_sent.text.contains("outcome-unknown"), "{}", never_sent.text);
+    catch_up::write(&cluster, connected, "word", "after").await;
 }

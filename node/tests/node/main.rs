@@ -28,6 +28,7 @@ mod login;
 mod logs;
 mod membership;
 mod metrics;
+mod old_volumes;
 mod people;
 mod pressure;
 mod process;

@@ -47,13 +47,18 @@ impl Process {
         self.child.wait().expect("a killed child ends");
     }
 
-    /// Asks to stop with `signal` and waits until it has.
-    pub(crate) async fn stop(&mut self, signal: &str) -> ExitStatus {
+    /// Sends it a signal, such as `-STOP`.
+    pub(crate) fn signal(&self, signal: &str) {
         let sent = Command::new("kill")
             .arg(signal)
             .arg(self.child.id().to_string())
             .status();
         assert!(sent.expect("kill runs").success());
+    }
+
+    /// Asks to stop with `signal` and waits until it has.
+    pub(crate) async fn stop(&mut self, signal: &str) -> ExitStatus {
+        self.signal(signal);
         self.end().await
     }
 

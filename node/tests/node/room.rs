@@ -65,6 +65,19 @@ impl SmallVolume {
         call.send().await.expect("an answer")
     }
 
+    /// Writes `value` until the answer has this status.
+    async fn put_until(&self, value: &str, status: u16) -> Answer {
+        eventually(&format!("a write is answered with {status}"), async || {
+            let answer = self.put(value).await;
+            if answer.status == status {
+                Ok(answer)
+            } else {
+                Err(answer.text)
+            }
+        })
+        .await
+    }
+
     async fn word(&self) -> String {
         let url = format!("{}/api/v1/config/word?consistency=linearizable", self.welcome.url);
         let read = get(&url, Some(&self.welcome.key)).await.expect("an answer");
@@ -78,11 +91,7 @@ async fn writes_stop_before_the_volume_is_full_and_go_on_when_there_is_room_agai
     let mut node = SmallVolume::start();
     assert_eq!(node.put("before").await.status, 200);
     node.fill(&node.volume);
-    let refused = eventually("writes are refused", async || {
-        let answer = node.put("before").await;
-        (answer.status != 200).then_some(answer).ok_or("it was written")
-    })
-    .await;
+    let refused = node.put_until("before", 507).await;
     assert_eq!(
         refused.problem().kind(),
         Some(ProblemType::StorageFull),
@@ -92,11 +101,7 @@ async fn writes_stop_before_the_volume_is_full_and_go_on_when_there_is_room_agai
     assert_eq!(node.put("while it is full").await.status, 507);
     assert_eq!(node.word().await, "before");
     node.make_room();
-    eventually("writes go on", async || {
-        let answer = node.put("after").await;
-        (answer.status == 200).then_some(()).ok_or(answer.text)
-    })
-    .await;
+    node.put_until("after", 200).await;
     assert_eq!(node.word().await, "after");
     node.process.stop("-INT").await;
 }
@@ -111,10 +116,22 @@ async fn what_a_recovery_has_set_aside_goes_when_its_room_is_needed() {
         (!aside.exists()).then_some(()).ok_or("it is there")
     })
     .await;
-    eventually("writes go on", async || {
-        let answer = node.put("after").await;
-        (answer.status == 200).then_some(()).ok_or(answer.text)
-    })
-    .await;
+    node.put_until("after", 200).await;
+    node.process.stop("-INT").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_on_a_full_volume_frees_the_room_of_the_log() {
+    let mut node = SmallVolume::start();
+    let large = "v".repeat(1_000_000);
+    for number in 0..90 {
+        assert_eq!(node.put(&format!("{number}{large}")).await.status, 200);
+    }
+    node.fill(&node.volume);
+    node.put_until("before", 507).await;
+    let url = format!("{}/api/v1/admin/snapshot", node.welcome.url);
+    let taken = Call::new(Method::POST, url, Some(&node.welcome.key)).send().await;
+    assert_eq!(taken.expect("an answer").status, 200);
+    node.put_until("after", 200).await;
     node.process.stop("-INT").await;
 }

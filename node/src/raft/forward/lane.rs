@@ -1,6 +1,7 @@
 //! The stream to one leader. What was sent when it breaks has an unknown outcome; what was not is simply not written.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use confman_store::codec::wire;
@@ -90,7 +91,10 @@ impl Unanswered {
         }
         let count = frames_worth(jobs);
         let mut items = Vec::with_capacity(count);
-        for Job { write, answer } in jobs.drain(..count) {
+        let wanted = jobs
+            .drain(..count)
+            .filter(|job| !job.is_taken.swap(true, Ordering::Relaxed));
+        for Job { write, answer, .. } in wanted {
             let id = state.next_id;
             state.next_id += 1;
             state.answers.insert(id, answer);

@@ -1,0 +1,179 @@
+//! A volume from an old copy is whole, and has forgotten what its node acknowledged since: the others must tell.
+
+use std::path::Path;
+use std::process::Command;
+
+use reqwest::Method;
+use serde_json::json;
+
+use crate::cluster::{Cluster, Settings};
+use crate::http::Call;
+use crate::membership::{post, put};
+use crate::status::running;
+use crate::wait::eventually;
+
+/// Writes one value, copies the volume of `node`, and writes others, which `node` has too; log index of the last.
+async fn copy_and_go_on(cluster: &mut Cluster, node: u8, copy: &Path) -> u64 {
+    assert_eq!(put(cluster, node, "before").await.status, 200);
+    cluster.kill(node);
+    let copied = Command::new("cp")
+        .arg("-a")
+        .arg(cluster.data_folder(node))
+        .arg(copy)
+        .status();
+    assert!(copied.expect("cp runs").success());
+    cluster.start_node(node);
+    cluster.wait_ready(node).await;
+    let mut index = 0;
+    // Of the last entry before a member stops the others may not know that it had it.
+    for key in ["after", "one", "more", "entry"] {
+        let written = put(cluster, node, key).await;
+        index = written.header("confman-index").parse().expect("an index");
+        cluster.wait_applied(node, index).await;
+    }
+    index
+}
+
+/// Starts `node`, which was killed, with the copy instead of its volume.
+fn start_with(cluster: &mut Cluster, node: u8, copy: &Path) {
+    let volume = cluster.data_folder(node);
+    std::fs::remove_dir_all(&volume).expect("the folder was there");
+    std::fs::rename(copy, &volume).expect("the copy takes its place");
+    cluster.start_node(node);
+}
+
+/// `node`, which was started with an old copy, must not run.
+async fn assert_refused(cluster: &mut Cluster, node: u8) {
+    let ended = cluster.process(node).end().await;
+    assert!(!ended.success());
+    let log = cluster.log(node);
+    assert!(log.contains("the volume was restored from an old copy"), "{log}");
+}
+
+/// Waits until the replicas were compared after `index` and all know it, and kills them.
+async fn compare_and_kill_all(cluster: &mut Cluster, index: u64) {
+    for node in 0..3 {
+        cluster.wait_applied(node, index + 2).await;
+    }
+    (0..3).for_each(|node| cluster.kill(node));
+}
+
+async fn wait_for_no_vote(cluster: &Cluster, node: u8) {
+    eventually("it has no vote", async || {
+        let log = cluster.log(node);
+        log.contains("may not vote yet").then_some(()).ok_or(log)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_volume_that_was_restored_from_an_old_copy_is_refused() {
+    let mut cluster = running(Settings::nodes(3).direct_writes()).await;
+    let (node, copy) = (cluster.follower().await, cluster.path("copy"));
+    copy_and_go_on(&mut cluster, node, &copy).await;
+    cluster.kill(node);
+    start_with(&mut cluster, node, &copy);
+    assert_refused(&mut cluster, node).await;
+
+    cluster.lose_volume(node);
+    cluster.start_node(node);
+    cluster.wait_ready(node).await;
+    assert_eq!(put(&cluster, node, "new").await.status, 200, "it is a new member");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_volume_from_an_old_copy_is_refused_also_by_a_leader_who_never_saw_the_node() {
+    let mut cluster = running(Settings::nodes(3).direct_writes()).await;
+    let (leader, node, copy) = (cluster.leader().await, cluster.follower().await, cluster.path("copy"));
+    copy_and_go_on(&mut cluster, node, &copy).await;
+    cluster.kill(node);
+    let led = post(&cluster, leader, "/admin/transfer-leader", &json!({})).await;
+    assert_eq!(led.status, 200, "{}", led.text);
+    start_with(&mut cluster, node, &copy);
+    assert_refused(&mut cluster, node).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_volume_from_an_old_copy_is_refused_also_where_nobody_leads() {
+    let settings = Settings::nodes(3).direct_writes();
+    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
+    let (leader, node, copy) = (cluster.leader().await, cluster.follower().await, cluster.path("copy"));
+    let index = copy_and_go_on(&mut cluster, node, &copy).await;
+    let third = (0..3)
+        .find(|other| ![leader, node].contains(other))
+        .expect("there are three");
+    // The replicas are compared, and once more to confirm it; that says how far everybody was.
+    cluster.wait_applied(third, index + 2).await;
+    cluster.kill(leader);
+    cluster.kill(node);
+    start_with(&mut cluster, node, &copy);
+    assert_refused(&mut cluster, node).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_volume_from_an_old_copy_is_refused_also_where_its_node_starts_before_all_others() {
+    let settings = Settings::nodes(3).direct_writes();
+    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
+    let (node, copy) = (cluster.follower().await, cluster.path("copy"));
+    let index = copy_and_go_on(&mut cluster, node, &copy).await;
+    compare_and_kill_all(&mut cluster, index).await;
+    start_with(&mut cluster, node, &copy);
+    let url = format!("http://{}/health", cluster.http_address(node));
+    eventually("it answers", async || {
+        Call::new(Method::GET, url.clone(), None).send().await
+    })
+    .await;
+    for other in (0..3).filter(|other| *other != node) {
+        cluster.start_node(other);
+    }
+    assert_refused(&mut cluster, node).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_volume_from_an_old_copy_elects_nobody_however_late_the_others_come() {
+    let settings = Settings::nodes(3).direct_writes();
+    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
+    let (leader, node, copy) = (cluster.leader().await, cluster.follower().await, cluster.path("copy"));
+    let index = copy_and_go_on(&mut cluster, node, &copy).await;
+    compare_and_kill_all(&mut cluster, index).await;
+    // The word of an empty node in a member's place counts nothing.
+    std::fs::remove_dir_all(cluster.data_folder(leader)).expect("the folder was there");
+    cluster.start_node(leader);
+    start_with(&mut cluster, node, &copy);
+    wait_for_no_vote(&cluster, node).await;
+    let third = (0..3)
+        .find(|other| ![leader, node].contains(other))
+        .expect("there are three");
+    cluster.start_node(third);
+    assert_refused(&mut cluster, node).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_without_a_vote_gets_it_when_the_others_come() {
+    let mut cluster = running(Settings::nodes(3).direct_writes()).await;
+    for every in 0..3 {
+        cluster.kill(every);
+    }
+    cluster.start_node(0);
+    wait_for_no_vote(&cluster, 0).await;
+    // Without its vote there is no majority.
+    cluster.start_node(1);
+    cluster.wait_ready(0).await;
+    assert_eq!(put(&cluster, 0, "key").await.status, 200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_volume_from_an_old_copy_is_refused_also_where_its_node_has_led_all_the_time() {
+    let settings = Settings::nodes(3).direct_writes();
+    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
+    let (node, copy) = (cluster.follower().await, cluster.path("copy"));
+    copy_and_go_on(&mut cluster, node, &copy).await;
+    let id = cluster.status(node).await.expect("it answers").node_id;
+    let led = post(&cluster, node, "/admin/transfer-leader", &json!({"to": id})).await;
+    assert_eq!(led.status, 200, "{}", led.text);
+    let written = put(&cluster, node, "as-leader").await;
+    compare_and_kill_all(&mut cluster, written.header("confman-index").parse().expect("an index")).await;
+    cluster.start_node((node + 1) % 3);
+    start_with(&mut cluster, node, &copy);
+    assert_refused(&mut cluster, node).await;
+}
