@@ -3844,7 +3844,8 @@ spec:
       messageExpression: "'you can review only in your own name, ' + request.userInfo.username"
     - expression: >-
         variables.fresh.all(r, has(r.stamp) && r.stamp.username == request.userInfo.username
-        && r.stamp.objectUid == oldObject.metadata.uid && r.stamp.signature != '')
+        && r.stamp.signature != ''
+        && r.stamp.objectUid == dyn(oldObject.spec).?adoptClusterId.orValue(oldObject.metadata.uid).substring(0, 36))
       reason: Forbidden
       message: "the review carries no stamp for this object; is the admission webhook installed?"
     - expression: "variables.fresh.size() == 0 || variables.right.check('govern').allowed()"

@@ -4,12 +4,14 @@
 use std::time::{Duration, Instant};
 
 use confman_api::digest::Digest;
+use confman_api::internal::Decision;
 use confman_crds::{RefusedReview, Review};
 use serde_json::json;
 
 use crate::context::cut;
 use crate::reach::Verdict;
 use crate::remembered::Remembered;
+use crate::translate;
 
 /// Shorter than the time after which anything is looked at again.
 const HOLDS: Duration = Duration::from_mins(1);
@@ -69,6 +71,18 @@ impl Holding {
 /// The question whether `review` counts; `revision` is that of the config namespace, which moves with its rules.
 pub fn whether_it_counts(review: &Review, revision: Option<i64>) -> Digest {
     Digest::of_canonical(&json!([review, revision]))
+}
+
+/// Reviews that wait together, in the order in which they are relayed: an approval that was taken back must not be the one that another
+/// review completes.
+pub fn objections_first<'a>(reviews: impl Iterator<Item = &'a Review>) -> Vec<&'a Review> {
+    let mut reviews: Vec<_> = reviews.collect();
+    reviews.sort_by_key(|review| match translate::decision(&review.decision) {
+        Ok(Decision::Withdraw | Decision::Reject) | Err(_) => 0,
+        Ok(Decision::Approve) => 1,
+        Ok(Decision::Publish) => 2,
+    });
+    reviews
 }
 
 /// What a status says of a review that does not count.

@@ -2,14 +2,14 @@
 //! to the cluster, which alone counts it, and a stamp that does not hold can be had anew.
 
 use confman_api::client::CourierClient;
-use confman_api::internal::{ReviewOf, ReviewRequest};
+use confman_api::internal::{Decision, ReviewOf, ReviewRequest};
 use confman_api::loosening::Loosening;
 use confman_api::principal::Principal;
 use confman_api::projection::PendingGovernance;
 use confman_crds::{GOVERNANCE_STAMP, PendingGovernance as Shown, RefusedReview, Review, STAMP_AGAIN};
 use kube::{Resource, ResourceExt as _};
 
-use crate::answers::{Answers, refused, whether_it_counts};
+use crate::answers::{Answers, objections_first, refused, whether_it_counts};
 use crate::context::{Error, cut};
 use crate::reach::{Verdict, verdict};
 use crate::translate;
@@ -74,7 +74,7 @@ pub async fn relay(
 ) -> Result<Vec<RefusedReview>, Error> {
     let mut all_refused = Vec::new();
     let known = answers.of(uid);
-    for review in reviews.iter().filter(|review| is_open(review, pending)) {
+    for review in objections_first(reviews.iter().filter(|review| is_open(review, pending))) {
         let question = whether_it_counts(review, revision);
         let answer = match (known.to(question), command(review, pending)) {
             (Some(same), _) => same.clone(),
@@ -95,7 +95,9 @@ pub async fn relay(
 /// About this change, and not counted yet. What was said about earlier ones stays in the list.
 fn is_open(review: &Review, pending: &PendingGovernance) -> bool {
     let reviewer = Principal::from_kubernetes_username(&review.reviewer);
-    review.reviewed_digest == pending.digest.to_string() && !pending.approved_by.contains(&reviewer)
+    let approves = matches!(translate::decision(&review.decision), Ok(Decision::Approve));
+    let is_counted = approves && pending.approved_by.contains(&reviewer);
+    review.reviewed_digest == pending.digest.to_string() && !is_counted
 }
 
 fn command(review: &Review, pending: &PendingGovernance) -> Result<ReviewRequest, (&'static str, String)> {

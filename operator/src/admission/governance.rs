@@ -125,14 +125,18 @@ pub(super) async fn stamp_reviews(admission: &Admission, request: &Request<'_>, 
             let message = format!("{username} may not govern {name}: the verb `govern` on {resource} is missing");
             return Err(Denied::forbidden(message));
         }
-        let cluster = match &given.cluster {
-            Cluster::Named(reference) => admission.lookup.cluster(&request.namespace, reference).await?,
-            Cluster::Itself(cluster) => cluster.clone(),
+        let (cluster, object_uid) = match &given.cluster {
+            Cluster::Named(reference) => (
+                admission.lookup.cluster(&request.namespace, reference).await?,
+                given.object.uid.clone().unwrap_or_default(),
+            ),
+            // The nodes know the first object of their cluster, and none that has adopted it.
+            Cluster::Itself(cluster) => (cluster.clone(), cluster.id.object_uid().to_owned()),
         };
         let statement = ReviewStatement {
             user: super::signer::stamped_user(user, &cluster)?,
             cluster_id: cluster.id,
-            object_uid: given.object.uid.clone().unwrap_or_default(),
+            object_uid,
             requester: pending.requested_by.clone(),
             digest: Digest::parse(&review.reviewed_digest)
                 .map_err(|error| Denied::invalid(format!("status.reviews: reviewedDigest: {error}")))?,

@@ -95,6 +95,7 @@ impl Lookup {
                 user: Some(user.username.clone()),
                 uid: user.uid.clone(),
                 groups: Some(user.groups.clone()),
+                extra: user.extra.clone(),
                 resource_attributes: Some(ResourceAttributes {
                     group: Some("confman.io".to_owned()),
                     resource: Some(resource.to_owned()),

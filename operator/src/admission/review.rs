@@ -1,5 +1,7 @@
 //! `AdmissionReview` v1 as this service reads and answers it. Objects stay raw text until their depth is known.
 
+use std::collections::BTreeMap;
+
 use confman_api::ids::ClusterId;
 use kube::core::admission::Operation;
 use serde::de::DeserializeOwned;
@@ -85,6 +87,9 @@ pub struct UserInfo {
     /// Groups.
     #[serde(default)]
     pub groups: Vec<String>,
+    /// What else the authenticator knows; the authorizers of cloud providers decide by it.
+    #[serde(default)]
+    pub extra: Option<BTreeMap<String, Vec<String>>>,
 }
 
 /// Status of what [`Denied::not_yet`] refuses.

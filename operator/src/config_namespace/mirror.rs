@@ -1,8 +1,9 @@
 //! What Kubernetes shows of a declared namespace beside its settings: numbers, and its `ConfigMap`s.
 
 use confman_api::client::CourierClient;
-use confman_api::projection::NamespaceStanding;
+use confman_api::projection::{NamespaceStanding, PendingGovernance};
 use confman_crds::RefusedReview;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
 use super::execute::Done;
@@ -30,6 +31,8 @@ const NAMED_KEYS: usize = 10;
 pub(super) struct Mirror {
     /// None where the cluster was not asked.
     pub standing: Option<NamespaceStanding>,
+    /// The path is the object's only once others agree: until then it learns nothing of `standing` but what waits.
+    pub is_adopting: bool,
     /// None without projections.
     pub projected: Option<Wanted>,
     /// None without webhooks.
@@ -38,7 +41,7 @@ pub(super) struct Mirror {
     pub refused_reviews: Vec<RefusedReview>,
 }
 
-/// Looks, and writes the `ConfigMap`s. Only for an object that has its path.
+/// Looks, and writes the `ConfigMap`s. Only for an object that has its path, or waits for others to let it have it.
 pub(super) async fn mirror(
     observed: &Observed,
     done: &Done,
@@ -60,7 +63,7 @@ pub(super) async fn mirror(
         }
         (Known::NotYet(..), Done::Nothing | Done::Pending(_) | Done::Refused(..)) => false,
     };
-    if !has_path {
+    if !has_path && !matches!(done, Done::Pending(_)) {
         return Ok(Mirror::default());
     }
     let stands = async || {
@@ -79,6 +82,9 @@ pub(super) async fn mirror(
         refused_reviews = governance::relay(seen_at, reviews, pending, (courier, &context.answers)).await?;
         standing = stands().await?;
     }
+    if !has_path {
+        return Ok(Mirror::adopting(standing.governance, refused_reviews));
+    }
     // What the cluster refuses changes nothing: secrets stay as they are, and the ConfigMaps of before follow what is published.
     let is_refused = matches!(done, Done::Refused(..));
     let (projected, webhooks) = if is_refused {
@@ -93,22 +99,33 @@ pub(super) async fn mirror(
         projected,
         webhooks,
         standing: Some(standing),
+        is_adopting: false,
         refused_reviews,
     })
 }
 
+/// Whether `told` keeps values from pods, or webhooks from working, until somebody changes something.
+pub(super) fn is_obstacle(told: &Condition) -> bool {
+    (told.type_ == PROJECTED && told.status == "False") || told.reason == SECRET_NOT_READABLE
+}
+
 impl Mirror {
+    fn adopting(governance: Option<PendingGovernance>, refused_reviews: Vec<RefusedReview>) -> Self {
+        Self {
+            standing: Some(NamespaceStanding {
+                governance,
+                ..NamespaceStanding::default()
+            }),
+            is_adopting: true,
+            refused_reviews,
+            ..Self::default()
+        }
+    }
+
     /// Whether a `ConfigMap` or a Secret must change first, which nobody watches.
     pub(super) fn lacks_something(&self) -> bool {
         let mut told = [&self.projected, &self.webhooks].into_iter().flatten();
         told.any(|condition| condition.status == "False")
-    }
-
-    /// What somebody must allow before the webhooks work.
-    pub(super) fn needs_a_right(&self) -> Option<&str> {
-        let told = self.webhooks.as_ref();
-        let told = told.filter(|told| told.reason == SECRET_NOT_READABLE)?;
-        Some(&told.message)
     }
 
     /// Its conditions.

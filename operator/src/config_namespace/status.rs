@@ -4,14 +4,13 @@ use confman_api::digest::Digest;
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_api::stamp::stamp_digest;
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Api, Resource as _, ResourceExt as _};
 
 use super::execute::Done;
-use super::mirror::{CONDITIONS, LEFT_ALONE, Mirror};
+use super::mirror::{CONDITIONS, LEFT_ALONE, Mirror, is_obstacle};
 use super::observe::{Known, Observed};
 use super::plan::Plan;
-use super::webhook::SECRET_NOT_READABLE;
 use crate::conditions::{self, Wanted};
 use crate::context::{Context, Error};
 use crate::governance::{advised, how_to_agree, shown};
@@ -41,16 +40,8 @@ pub(super) fn status(
         // was never written does not know.
         next.governance_stamp = in_force(observed, namespaces).map(|digest| digest.to_string());
     }
-    if let Some(standing) = &mirror.standing {
-        next.keys = i64::try_from(standing.keys).ok();
-        next.pending_requests = i64::try_from(standing.pending_requests).ok();
-        next.governance = standing.governance.as_ref().map(shown);
-        next.refused_reviews.clone_from(&mirror.refused_reviews);
-        if !matches!(done, Done::Refused(..)) {
-            next.projections.clone_from(&observed.object.spec.projections);
-        }
-    }
-    let mut wanted = match (plan, done) {
+    show(mirror, done, &observed.object, &mut next);
+    let wanted = match (plan, done) {
         (Plan::Nothing, _) | (Plan::Declare(..), Done::Nothing) => return None,
         // A cluster that does not answer has not forgotten the namespace.
         (Plan::Wait(CLUSTER_UNAVAILABLE | NOT_ENFORCED, _), _) if super::is_settled(&observed.object) => return None,
@@ -78,21 +69,38 @@ pub(super) fn status(
             conditions::stalled(reason, advised(&observed.object, reason, message))
         }
     };
-    if let Some(message) = mirror.needs_a_right()
-        && wanted
-            .iter()
-            .any(|condition| condition.status == "True" && condition.type_ == "Ready")
+    let merge = |wanted: &[Wanted]| conditions::merge(&old.conditions, wanted, next.observed_generation, now);
+    let mut mirrored = merge(&mirror.conditions());
+    let is_kept = |old: &&Condition| not_looked_at(mirror, done).contains(&old.type_.as_str());
+    mirrored.extend(old.conditions.iter().filter(is_kept).cloned());
+    let mut own = merge(&wanted);
+    if let Some(obstacle) = mirrored.iter().find(|told| is_obstacle(told))
+        && conditions::is_true(&own, "Ready")
     {
-        wanted = conditions::stalled(SECRET_NOT_READABLE, message);
+        own = merge(&conditions::stalled(&obstacle.reason, &obstacle.message));
     }
-    wanted.extend(mirror.conditions());
-    next.conditions = conditions::merge(&old.conditions, &wanted, next.observed_generation, now);
-    let kept = old
-        .conditions
-        .into_iter()
-        .filter(|old| not_looked_at(mirror, done).contains(&old.type_.as_str()));
-    next.conditions.extend(kept);
+    next.conditions = [own, mirrored].concat();
     Some(next)
+}
+
+/// Puts what the cluster has said of the path into `status`.
+fn show(mirror: &Mirror, done: &Done, object: &ConfigNamespace, status: &mut ConfigNamespaceStatus) {
+    let is_refused = matches!(done, Done::Refused(..));
+    let Some(standing) = &mirror.standing else {
+        // Such as an adoption that others have rejected.
+        status.governance.take_if(|_| is_refused);
+        return;
+    };
+    status.governance = standing.governance.as_ref().map(shown);
+    status.refused_reviews.clone_from(&mirror.refused_reviews);
+    if mirror.is_adopting {
+        return;
+    }
+    status.keys = i64::try_from(standing.keys).ok();
+    status.pending_requests = i64::try_from(standing.pending_requests).ok();
+    if !is_refused {
+        status.projections.clone_from(&object.spec.projections);
+    }
 }
 
 /// Types of the conditions that stay as they were: not asked is not gone.
@@ -154,7 +162,6 @@ pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, c
 #[cfg(test)]
 mod tests {
     use confman_api::projection::NamespaceStanding;
-    use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
     use serde_json::json;
 
     use super::super::schema::SchemaText;

@@ -40,6 +40,8 @@ pub(super) enum View {
     Known(Box<PublishRequestView>),
     /// It was not.
     Unknown,
+    /// It was made for a cluster that this one has taken the place of, and is not among what was kept.
+    Lost,
     /// It cannot be asked: reason and message.
     NotYet(&'static str, String),
 }
@@ -74,9 +76,15 @@ pub(super) async fn observe(seen: &SeenRequest, context: &Context) -> Result<Loo
     let revision = way.as_ref().ok().and_then(|way| way.revision);
     let (view, courier) = match way {
         Err((reason, message)) => (View::NotYet(reason, message), None),
-        Ok(Way { courier, revision: _ }) => {
+        Ok(Way {
+            courier,
+            cluster_id,
+            revision: _,
+        }) => {
+            let stamp = object.spec.requested_by.as_ref().filter(|by| !by.signature.is_empty());
             let view = match courier.publish_request(&id).await {
                 Ok(Some(known)) => View::Known(Box::new(known)),
+                Ok(None) if stamp.is_some_and(|stamp| stamp.cluster_id != cluster_id) => View::Lost,
                 Ok(None) => View::Unknown,
                 Err(error) if error.is_transient() => View::NotYet(CLUSTER_UNAVAILABLE, with_causes(&error)),
                 Err(error) => return Err(Error::node("read the request")(error)),
@@ -105,6 +113,7 @@ fn as_seen(seen: &SeenRequest, context: &Context) -> Option<PublishRequest> {
 pub(super) struct Way {
     /// Speaks with the cluster.
     pub courier: CourierClient,
+    cluster_id: String,
     /// Revision of the config namespace, as last reported.
     revision: Option<i64>,
 }
@@ -127,8 +136,9 @@ pub(super) async fn way(
     }
     Ok(match reach::cluster(context, &Names::referred_to_by(&found)).await? {
         Reach::NotYet(reason, message) => Err((reason, message)),
-        Reach::Ready(courier, _) => Ok(Way {
+        Reach::Ready(courier, cluster_id) => Ok(Way {
             courier: *courier,
+            cluster_id,
             revision,
         }),
     })

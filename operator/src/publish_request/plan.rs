@@ -10,7 +10,7 @@ use confman_crds::{RefusedReview, Review};
 use kube::{Resource as _, ResourceExt as _};
 
 use super::observe::{Observed, View};
-use crate::answers::{refused, whether_it_counts};
+use crate::answers::{objections_first, refused, whether_it_counts};
 use crate::reach::Verdict;
 use crate::translate;
 
@@ -48,6 +48,11 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     match &observed.view {
         View::NotYet(reason, message) => Plan::Wait(reason, message.clone()),
         View::Unknown => submit(observed),
+        View::Lost => {
+            let message = "it was made for an earlier cluster of this name, and this one knows nothing of it, as after a restore from an \
+                           older backup: what it asks for is not published. Delete it, and apply it again";
+            Plan::Stall("OfAnotherCluster", message.to_owned())
+        }
         View::Known(known) => Plan::Relay(relays(observed, known)),
     }
 }
@@ -81,6 +86,7 @@ fn relays(observed: &Observed, known: &PublishRequestView) -> Vec<Relay> {
         return Vec::new();
     };
     let open = status.reviews.iter().filter(|review| !is_recorded(known, review));
+    let open = objections_first(open).into_iter();
     open.map(|review| {
         let told = status
             .refused_reviews

@@ -83,7 +83,23 @@ async fn what_governs_a_cluster_needs_its_verb_and_is_refused_with_its_field() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_agrees_to_what_loosens_a_cluster_is_stamped() {
-    let world = World::new().await;
+    let (signed_for, own) = agree_to_what_loosens(&World::new().await).await;
+    assert_eq!(signed_for, own);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn who_agrees_in_an_adopted_cluster_is_stamped_for_the_object_that_its_nodes_know() {
+    let (world, first) = (World::empty().await, uuid::Uuid::new_v4().to_string());
+    let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"],
+        "adoptClusterId": format!("{first}-2")});
+    let made = world.create("platform", "confmanclusters", NAME, spec).await;
+    made.expect("platform may make clusters");
+    let (signed_for, _) = agree_to_what_loosens(&world).await;
+    assert_eq!(signed_for, first);
+}
+
+/// Has those who may not, and one who may, agree; the UID that the stamp names, and that of the object.
+async fn agree_to_what_loosens(world: &World) -> (String, String) {
     let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
     let operator = Api::<ConfmanCluster>::namespaced(client, &world.namespace);
     let waits = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
@@ -107,5 +123,5 @@ async fn who_agrees_to_what_loosens_a_cluster_is_stamped() {
     let review = &agreed.status.expect("a status").reviews[0];
     let signed = translate::signed_review(review, review.stamp.as_ref().expect("it is stamped")).expect("a statement");
     signed.verify(&world.stamp_key().await).expect("the signature holds");
-    assert_eq!(Some(signed.statement.object_uid), agreed.metadata.uid);
+    (signed.statement.object_uid, agreed.metadata.uid.unwrap_or_default())
 }

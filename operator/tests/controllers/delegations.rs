@@ -1,6 +1,7 @@
 //! What governs a cluster as a whole is changed by its object, in the name of its root admins: who they are, and which other
 //! Kubernetes namespaces declare which paths.
 
+use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -55,9 +56,10 @@ async fn agree(world: &World, reviewer: &str) {
     let waiting = world.wait_cluster("GovernancePending", "True").await;
     let pending = waiting.status.clone().unwrap_or_default().governance;
     let id = waiting.uid().expect("it is stored");
-    let review = world
-        .stamper
-        .agreement(&id, &id, &pending.expect("it is shown"), reviewer);
+    let review =
+        world
+            .stamper
+            .governance_review(&id, &id, &pending.expect("it is shown"), (reviewer, Decision::Approve));
     let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review}]);
     let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));
     let api = world.api::<ConfmanCluster>();

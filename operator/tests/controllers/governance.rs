@@ -1,13 +1,42 @@
 //! What an object loosens waits for others, who agree in its status.
 
-use confman_crds::ConfigNamespace;
+use confman_api::internal::Decision;
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
-use kube::api::{Patch, PatchParams};
+use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
 use crate::wait::eventually;
 use crate::world::{World, has};
+
+/// Makes these the reviews of what the object `name` waits for.
+async fn review(world: &World, name: &str, said: &[(&str, Decision)]) {
+    let waiting = world.wait_namespace(name, "GovernancePending").await;
+    let (cluster_id, uid) = (world.cluster_id().await, waiting.uid().expect("it is stored"));
+    let pending = waiting
+        .status
+        .and_then(|status| status.governance)
+        .expect("it is shown");
+    let reviews: Vec<_> = said
+        .iter()
+        .map(|said| world.stamper.governance_review(&cluster_id, &uid, &pending, *said))
+        .collect();
+    let patch = Patch::Merge(json!({"status": {"reviews": reviews}}));
+    let api = world.api::<ConfigNamespace>();
+    let written = api.patch_status(name, &PatchParams::default(), &patch).await;
+    written.expect("without admission it is stored");
+}
+
+/// Waits until `what` is so of `payments`.
+async fn wait_status(world: &World, what: &str, is_so: impl Fn(&ConfigNamespaceStatus) -> bool) {
+    eventually(what, async || {
+        let object = world.api::<ConfigNamespace>().get("payments").await;
+        let status = object.expect("it is there").status.unwrap_or_default();
+        if is_so(&status) { Ok(()) } else { Err(status) }
+    })
+    .await;
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
@@ -29,32 +58,16 @@ async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
     let maps = world.api::<ConfigMap>();
     assert!(maps.get_opt("files").await.expect("it can be read").is_none());
 
-    let api = world.api::<ConfigNamespace>();
-    let (cluster_id, uid) = (world.cluster_id().await, waiting.uid().expect("it is stored"));
-    let review = |reviewer: &str| world.stamper.agreement(&cluster_id, &uid, &pending, reviewer);
-    for reviewer in ["platform", "deputy"] {
-        let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review(reviewer)}]);
-        let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));
-        let added = api.patch_status("payments", &PatchParams::default(), &patch).await;
-        added.expect("without admission it is stored");
-        if reviewer == "platform" {
-            eventually("who asked does not count", async || {
-                let status = api
-                    .get("payments")
-                    .await
-                    .expect("it is there")
-                    .status
-                    .unwrap_or_default();
-                let refused = status.refused_reviews.first().map(|refused| refused.reason.clone());
-                if refused.as_deref() == Some("SelfApproval") {
-                    Ok(())
-                } else {
-                    Err(status)
-                }
-            })
-            .await;
-        }
-    }
+    let (own, anothers) = (("platform", Decision::Approve), ("deputy", Decision::Approve));
+    review(&world, "payments", &[own]).await;
+    wait_status(&world, "who asked does not count", |status| {
+        status
+            .refused_reviews
+            .iter()
+            .any(|refused| refused.reason == "SelfApproval")
+    })
+    .await;
+    review(&world, "payments", &[own, anothers]).await;
     let ready = world.wait_namespace("payments", "Ready").await;
     assert_eq!(ready.status.and_then(|status| status.governance), None);
     eventually("the projection is there", async || {
@@ -80,4 +93,66 @@ async fn a_tree_that_is_applied_at_once_is_declared_from_its_top() {
     for name in ["teams", "payments", "cards"] {
         world.wait_namespace(name, "Ready").await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_approval_of_looser_governance_that_is_taken_back_completes_nothing() {
+    let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
+    let roles = |viewers: &[&str]| json!({"roles": {"admin": ["serviceaccount:git/sync"], "viewer": viewers}});
+    world
+        .create_namespace_with("payments", "/teams/payments", "platform", roles(&["user:ada"]))
+        .await;
+    world.wait_namespace("payments", "Ready").await;
+    // What a machine asks for takes two people.
+    let machine = "system:serviceaccount:git:sync";
+    world
+        .change_namespace("payments", machine, roles(&["user:ada", "user:mallory"]))
+        .await;
+    review(&world, "payments", &[("deputy", Decision::Approve)]).await;
+    wait_status(&world, "the first approval counts", |status| {
+        status
+            .governance
+            .iter()
+            .any(|pending| pending.approved_by == ["user:deputy"])
+    })
+    .await;
+    review(
+        &world,
+        "payments",
+        &[("platform", Decision::Approve), ("deputy", Decision::Reject)],
+    )
+    .await;
+    world.wait_namespace("payments", "Stalled").await;
+    let known = world.courier().await.namespaces().await.expect("the cluster answers");
+    assert!(!format!("{known:?}").contains("mallory"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_object_that_adopts_a_path_and_loosens_it_has_it_once_another_admin_agrees() {
+    let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
+    world.create_namespace("payments", "/teams/payments", "platform").await;
+    world.wait_namespace("payments", "Ready").await;
+    let deleted = world
+        .api::<ConfigNamespace>()
+        .delete("payments", &DeleteParams::default())
+        .await;
+    deleted.expect("it can be deleted");
+    let courier = world.courier().await;
+    eventually("the path is free", async || {
+        let known = courier.namespaces().await.expect("the cluster answers");
+        known.into_iter().find_map(|known| known.claim).map_or(Ok(()), Err)
+    })
+    .await;
+    let projections = json!({"projections": [{"configMapName": "files", "format": "json"}]});
+    world
+        .create_namespace_with("heir", "/teams/payments", "platform", projections)
+        .await;
+    let waiting = world.wait_namespace("heir", "GovernancePending").await;
+    assert_eq!(
+        waiting.status.and_then(|status| status.keys),
+        None,
+        "it is not its own yet"
+    );
+    review(&world, "heir", &[("deputy", Decision::Approve)]).await;
+    world.wait_namespace("heir", "Projected").await;
 }

@@ -107,8 +107,14 @@ impl Stamper {
         serde_json::to_string(&Signed::sign(statement, "test", &self.key)).expect("a stamp is JSON")
     }
 
-    /// A stamped approval of the looser governance that the object `uid` waits for.
-    pub(crate) fn agreement(&self, cluster_id: &str, uid: &str, pending: &PendingGovernance, username: &str) -> Value {
+    /// A stamped review of the looser governance that the object `uid` waits for.
+    pub(crate) fn governance_review(
+        &self,
+        cluster_id: &str,
+        uid: &str,
+        pending: &PendingGovernance,
+        (username, decision): (&str, Decision),
+    ) -> Value {
         let digest = &pending.digest;
         let statement = ReviewStatement {
             cluster_id: id(cluster_id),
@@ -116,12 +122,12 @@ impl Stamper {
             requester: pending.requested_by.clone(),
             digest: digest.clone().try_into().expect("a digest"),
             user: user(username),
-            decision: Decision::Approve,
+            decision,
             comment: None,
             time: now(),
         };
         let stamp = translate::review_stamp(&Signed::sign(statement, "test", &self.key));
-        json!({"reviewer": username, "decision": "Approve", "reviewedDigest": digest, "stamp": stamp})
+        json!({"reviewer": username, "decision": decision.to_string(), "reviewedDigest": digest, "stamp": stamp})
     }
 
     /// The stamp of a review of `object` by `username`.

@@ -140,6 +140,7 @@ async fn a_config_map_that_somebody_else_made_is_never_taken_over() {
         .await;
     let message = wait_projected(&world, "NameTaken").await;
     assert!(message.contains("ConfigMap files"), "{message}");
+    world.wait_namespace("payments", "Stalled").await;
     let left = maps.get("files").await.expect("it is there");
     assert_eq!((left.data, left.metadata.annotations), (own.data, None));
     maps.delete("files", &DeleteParams::default())

@@ -124,6 +124,15 @@ async fn a_requester_without_a_stamp_of_admission_gets_nowhere() {
         .expect("without admission it is stored");
     world.wait_reason("changed", "InvalidStamp").await;
 
+    // A stamp of ada's from before a restore.
+    spec.requested_by = Some(
+        world
+            .stamper
+            .requester("earlier", &world.namespace, "lost", &spec, "ada"),
+    );
+    world.create_request_of("lost", spec).await.expect("it is stored");
+    world.wait_reason("lost", "OfAnotherCluster").await;
+
     // A person without the role.
     world.create_request("mallorys", "mallory", "v9").await;
     let message = world.wait_reason("mallorys", "Forbidden").await;

@@ -261,7 +261,7 @@ fn status_of(observed: &Observed) -> PublishRequestStatus {
     let done = Done {
         request: match &observed.view {
             View::Known(request) => Some(request.as_ref().clone()),
-            View::Unknown | View::NotYet(..) => None,
+            View::Unknown | View::Lost | View::NotYet(..) => None,
         },
         ..Done::default()
     };
@@ -363,4 +363,16 @@ fn a_cluster_that_cannot_be_asked_has_not_forgotten() {
         status.state = Some("Published".to_owned());
     }
     assert_eq!(said(&observed), None, "what is decided stays so");
+}
+
+#[test]
+fn an_objection_is_relayed_before_what_would_publish() {
+    let reviews = [
+        review("bob", "Publish"),
+        review("dan", "Approve"),
+        review("cleo", "Reject"),
+    ];
+    let planned = outline(&observed(&reviews, known(RequestState::PendingReview, &[])));
+    let places = ["Reject", "Approve", "Publish"].map(|decision| planned.find(decision).expect("it is relayed"));
+    assert!(places.is_sorted(), "{planned}");
 }
