@@ -244,7 +244,8 @@ fn due(
         },
     };
     let due = tls::possible(&observed.shown, children(cluster, &surroundings));
-    context.applied.is_due(&observed.uid(), &due).then_some(due)
+    // Without its StatefulSet a cluster loses its pods, and reads end.
+    (set.is_none() || context.applied.is_due(&observed.uid(), &due)).then_some(due)
 }
 
 /// Whose a Secret is; a leaf is outdated when `signer` is another CA than it was signed by.

@@ -158,8 +158,8 @@ fn anothers_secrets(observed: &Observed) -> Option<String> {
     Some(format!(
         "cluster {other} had this name, and its Secrets and volumes are kept. To go on with it: kubectl -n {namespace} patch \
          confmancluster {cluster} --type=merge -p '{{\"spec\":{{\"adoptClusterId\":\"{other}\"}}}}'. To begin anew, losing its data: kubectl -n \
-         {namespace} delete secret {cluster}-ca {cluster}-courier --ignore-not-found && kubectl -n {namespace} delete pvc \
-         -l {}",
+         {namespace} delete pvc -l {} && kubectl -n {namespace} delete secret {cluster}-ca {cluster}-courier \
+         --ignore-not-found",
         names.pod_labels()
     ))
 }
@@ -269,6 +269,9 @@ fn form(observed: &Observed, initialise: InitialiseFor, steps: &mut Vec<Step>) -
     if observed.cluster.spec.restore_from.is_some() {
         let names = Names::of(&observed.cluster);
         let (namespace, pod) = (&names.namespace, names.pod(0));
+        // The backup may not fit.
+        let growing = change::volumes::grow(observed).into_iter();
+        steps.extend(growing.flat_map(|change| change.acts).map(Step::Change));
         // It began before the spec named a backup, and restores nothing into a volume that is in use.
         if matches!(observed.answers.first(), Some(Some(answer)) if answer.cluster_id.is_none()) {
             steps.extend(change::volumes::renew(observed, 0).map(Step::Change));

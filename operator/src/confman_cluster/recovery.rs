@@ -14,7 +14,7 @@ use super::backup::{before, extend};
 use super::change::lost::SILENT;
 use super::change::members::{self, best_informed, is_available};
 use super::change::pods::{self, PodSeen};
-use super::change::{Act, Change};
+use super::change::{Act, Change, volumes};
 use super::names::{self, Names};
 use super::observe::Observed;
 use super::plan::{Standing, Step};
@@ -31,6 +31,7 @@ pub(super) const OF: &str = "confman.io/recovered-from";
 const REFUSED: &str = "RecoveryRefused";
 /// Its reason where there was nothing to recover.
 const NOTHING_LOST: &str = "NothingLost";
+const NOTHING_LEFT: &str = "NothingLeft";
 /// Reason of the condition while it goes on.
 const RECOVERING: &str = "Recovering";
 
@@ -157,20 +158,27 @@ pub(super) fn refused(observed: &Observed) -> Option<Wanted> {
     }
     // A consent that was given too early must not count when a majority is away for a moment, months later.
     let status = observed.cluster.status.as_ref();
-    let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
-    let was_refused = conditions.any(|condition| condition.type_ == REFUSED && condition.reason == NOTHING_LOST);
+    let was_refused = |reason: &str| {
+        let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
+        conditions.any(|condition| condition.type_ == REFUSED && condition.reason == reason)
+    };
+    let Names { namespace, cluster } = Names::of(&observed.cluster);
+    let remove = format!("kubectl -n {namespace} annotate confmancluster {cluster} {CONSENT}-");
     let rest = Rest::of(observed);
-    if was_refused || is_available(&observed.answers) || rest.as_ref().is_some_and(Rest::is_majority) {
-        let Names { namespace, cluster } = Names::of(&observed.cluster);
+    if was_refused(NOTHING_LOST) || is_available(&observed.answers) || rest.as_ref().is_some_and(Rest::is_majority) {
         let message = format!(
             "a majority of the members was there when the annotation {CONSENT} came, so it counts nothing. Remove it, and give it \
-             again if a majority is lost: kubectl -n {namespace} annotate confmancluster {cluster} {CONSENT}-"
+             again if a majority is lost: {remove}"
         );
         return say(NOTHING_LOST, message);
     }
-    if rest.is_none() {
-        let message = "no member answers that has anything left. Restore a backup into a new cluster: docs/backup.md";
-        return say("NothingLeft", message.to_owned());
+    // Nor for whoever happens to be the first to come back.
+    if was_refused(NOTHING_LEFT) || rest.is_none() {
+        let message = format!(
+            "no member answered that had anything left, so the annotation {CONSENT} counts nothing. Restore a backup into a new \
+             cluster (docs/backup.md), or remove it, and give it again once all that can come back have: {remove}"
+        );
+        return say(NOTHING_LEFT, message);
     }
     None
 }
@@ -235,7 +243,18 @@ pub(super) fn go_on(observed: &Observed, steps: &mut Vec<Step>) -> Option<Standi
     {
         let (pod, uid) = (pod.clone(), seen.uid.clone());
         steps.push(Step::Change(Act::ReplacePod { pod, uid }));
+    } else if seen.is_some_and(|seen| !seen.is_running) {
+        // It may fail for its image or its memory, which the spec has put right by now.
+        let idle = pods::replace_idle(observed).into_iter().flat_map(|change| change.acts);
+        let own = idle.filter(|act| matches!(act, Act::ReplacePod { pod: replaced, .. } if replaced == pod));
+        steps.extend(own.map(Step::Change));
     }
+    steps.extend(
+        volumes::grow(observed)
+            .into_iter()
+            .flat_map(|change| change.acts)
+            .map(Step::Change),
+    );
     let namespace = Names::of(&observed.cluster).namespace;
     let message = format!(
         "the volume of {pod} becomes the first of cluster {}, made of what is left of {lost}: kubectl -n {namespace} logs {pod} -c \

@@ -113,11 +113,6 @@ pub(super) async fn write(
 }
 
 fn conditions_of(observed: &Observed, plan: &Plan, done: &Done, governance: Option<&(String, String)>) -> Vec<Wanted> {
-    if let Some((reason, message)) = &done.stuck {
-        let mut wanted = conditions::stalled(reason, message);
-        wanted.push(available(observed));
-        return wanted;
-    }
     let mut wanted = match (&plan.standing, &done.refused) {
         (Standing::Deleting, _) => conditions::reconciling("Deleting", "the cluster is being deleted"),
         (Standing::Stalled(reason, message), _) => conditions::stalled(reason, message),
@@ -136,6 +131,12 @@ fn conditions_of(observed: &Observed, plan: &Plan, done: &Done, governance: Opti
             None => serving(observed),
         },
     };
+    // What stalls the whole cluster, such as a lost majority, is the worse news.
+    if let Some((reason, message)) = &done.stuck
+        && !matches!(plan.standing, Standing::Stalled(..))
+    {
+        wanted = conditions::stalled(reason, message);
+    }
     wanted.push(available(observed));
     wanted.extend(admission_enforced(observed));
     if plan.standing == Standing::Paused {

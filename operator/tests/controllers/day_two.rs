@@ -336,3 +336,22 @@ async fn a_cluster_that_is_made_again_goes_on_with_its_values_once_it_is_told_wh
     let refused = refused.expect_err("it is this cluster now").to_string();
     assert!(refused.contains("spec.adoptClusterId"), "{refused}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stateful_set_that_is_deleted_without_its_pods_comes_back_and_restarts_nobody() {
+    let (world, kubelet) = serving(3, 3).await;
+    kubelet.started();
+    let sets = world.api::<StatefulSet>();
+    let before = sets.get(CLUSTER).await.expect("it is there").uid();
+    let deleted = sets.delete(CLUSTER, &DeleteParams::orphan()).await;
+    deleted.expect("it can be deleted");
+    eventually("another one has adopted the pods", async || {
+        let set = sets.get_opt(CLUSTER).await.expect("it can be read");
+        let status = set.filter(|set| set.uid() != before).and_then(|set| set.status);
+        let up_to_date = status.as_ref().and_then(|status| status.updated_replicas);
+        if up_to_date == Some(3) { Ok(()) } else { Err(status) }
+    })
+    .await;
+    settled(&world, 3).await;
+    assert_eq!(kubelet.started(), [0; 0]);
+}

@@ -17,7 +17,6 @@ use crate::confman_cluster::execute::Done;
 use crate::confman_cluster::names::Names;
 use crate::confman_cluster::observe::Observed;
 use crate::context::{Context, Error, FIELD_MANAGER, Happened, with_causes};
-use crate::remembered::Forget as _;
 
 /// What Kubernetes says of a claim whose storage class expands no volumes.
 const NO_EXPANSION: &str = "must support resize";
@@ -87,7 +86,6 @@ pub(in crate::confman_cluster) async fn execute(
             let api = cluster.api::<StatefulSet>();
             let name = Names::of(&observed.cluster).cluster;
             gone(api.delete(&name, &DeleteParams::orphan()).await.map(drop))?;
-            context.applied.last.forget(&observed.uid());
             None
         }
     };

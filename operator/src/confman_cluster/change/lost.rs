@@ -198,7 +198,9 @@ pub(super) fn replace(observed: &Observed, members: Option<&Members<'_>>) -> Opt
         Loss::Volume => {}
     }
     let reason = "VolumeLost";
-    let others = (0..observed.nodes.len()).filter(|other| *other != ordinal && members.votes(*other));
+    // Who has lost its volume too will never catch up: it is next.
+    let has_volume = |other: usize| !matches!(observed.lost[other], Some(Loss::Volume));
+    let others = (0..observed.nodes.len()).filter(|other| has_volume(*other) && members.votes(*other));
     let mut ill = others.filter(|other| !members.is_well(*other));
     if let Some(ill) = ill.next() {
         let ill = &observed.nodes[ill].pod;

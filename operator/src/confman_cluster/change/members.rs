@@ -68,7 +68,9 @@ impl<'a> Members<'a> {
     /// Whether nobody is on the way in or out.
     pub(super) fn is_settled(&self) -> bool {
         let mut surplus = wanted(self.observed)..self.observed.nodes.len();
-        self.learner().is_none() && surplus.all(|ordinal| self.at(ordinal).is_none())
+        // One or two voters can spare nobody, and three soon will.
+        let are_too_few = self.leader.members.len() < wanted(self.observed).min(3);
+        !are_too_few && self.learner().is_none() && surplus.all(|ordinal| self.at(ordinal).is_none())
     }
 
     /// Whether one of them may lose its volume: at least three are wanted, and each votes, follows and has everything.

@@ -237,6 +237,29 @@ fn a_lost_volume_is_replaced_while_the_others_do_well() {
 }
 
 #[test]
+fn the_only_voter_gets_new_settings_after_those_that_are_wanted_have_joined() {
+    let observed = with(cluster(1, 3), |observed| {
+        observed.answers[1..].fill(None);
+        observed.pods[0].as_mut().expect("it is there").settings = Some("earlier".to_owned());
+    });
+    let acts: Vec<_> = next(&observed).into_iter().flat_map(|change| change.acts).collect();
+    assert_eq!(acts, []);
+}
+
+#[test]
+fn two_lost_volumes_of_five_do_not_wait_for_each_other() {
+    let observed = with(cluster(5, 5), |observed| {
+        observed.answers[3..].fill(None);
+        observed.lost[3..].fill(Some(Loss::Volume));
+    });
+    let planned = outline(&observed);
+    assert!(
+        planned.contains("demo-3 is lost, and it gets an empty one"),
+        "{planned}"
+    );
+}
+
+#[test]
 fn volumes_grow_and_the_next_ones_are_as_large() {
     let sized = |template: &str, sizes: [(&str, &str); 3]| {
         let mut observed = with(cluster(3, 3), |observed| {

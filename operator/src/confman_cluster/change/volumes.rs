@@ -124,7 +124,7 @@ pub(in crate::confman_cluster) fn renew(observed: &Observed, ordinal: usize) -> 
 }
 
 /// Asks for what the spec wants: first for new volumes, then for those that are there.
-pub(super) fn grow(observed: &Observed) -> Option<Change> {
+pub(in crate::confman_cluster) fn grow(observed: &Observed) -> Option<Change> {
     let wanted = &observed.cluster.spec.storage.size;
     let template = observed.stateful_set.as_ref().and_then(template);
     if template.is_some_and(|template| bytes(&template.size) < bytes(wanted)) {

@@ -118,3 +118,41 @@ fn a_consent_counts_while_a_majority_is_lost_and_for_this_cluster_only() {
     });
     insta::assert_snapshot!(lines.collect::<Vec<_>>().join("\n"));
 }
+
+#[test]
+fn a_consent_that_came_while_all_were_away_does_not_count_for_the_first_that_is_back() {
+    let all_away = consented(without(&[0, 1, 2]), "cluster-1");
+    let one_back = with(consented(without(&[1, 2]), "cluster-1"), |observed| {
+        let status = observed.cluster.status.as_mut().expect("a status");
+        status.conditions = conditions::merge(&[], refused(&all_away).as_slice(), None, &conditions::now());
+    });
+    assert!(begin(&one_back).is_none());
+}
+
+#[test]
+fn a_recovery_that_fails_gets_the_settings_and_the_room_that_the_spec_has_by_now() {
+    let observed = with(without(&[0, 1, 2]), |observed| {
+        observed.cluster.status = None;
+        observed.recovery = Some(Recovery {
+            lost: "cluster-0".to_owned(),
+            pod: "demo-1".to_owned(),
+        });
+        for pod in observed.pods.iter_mut().flatten() {
+            (pod.is_running, pod.settings) = (false, Some("earlier".to_owned()));
+        }
+        observed.claims[1] = Some(volumes::ClaimSeen {
+            requested: "1Mi".to_owned(),
+            class: None,
+            capacity: Some("1Mi".to_owned()),
+            volume: None,
+            is_lost: false,
+            is_tracked: false,
+        });
+    });
+    let mut steps = Vec::new();
+    go_on(&observed, &mut steps);
+    assert!(
+        matches!(&steps[..], [Step::Change(Act::ReplacePod { pod, .. }), Step::Change(Act::GrowVolume { .. })] if pod == "demo-1"),
+        "{steps:?}"
+    );
+}
