@@ -139,16 +139,27 @@ async fn controllers(watching: Client, mut context: Context, stop: CancellationT
         namespaces: ring_namespaces,
         requests: ring_requests.clone(),
     };
-    tokio::join!(
-        context
-            .guards
-            .watch(&context.client, &context.metrics, stop.clone())
-            .boxed(),
-        context.turns.call(ring_requests, stop.clone()).boxed(),
-        follow::run(watching.clone(), bells, context.clone(), stop.clone()).boxed(),
-        sweep::run(context.clone(), stop.clone()).boxed(),
-        confman_cluster::control(clusters, context.clone(), stop.clone()).boxed(),
-        config_namespace::control(namespaces, &watching, context.clone(), stop.clone()).boxed(),
-        publish_request::control(requests, &watching, context.clone(), stop.clone()).boxed(),
-    );
+    let all = async {
+        tokio::join!(
+            context
+                .guards
+                .watch(&context.client, &context.metrics, stop.clone())
+                .boxed(),
+            context.turns.call(ring_requests, stop.clone()).boxed(),
+            follow::run(watching.clone(), bells, context.clone(), stop.clone()).boxed(),
+            sweep::run(context.clone(), stop.clone()).boxed(),
+            confman_cluster::control(clusters, context.clone(), stop.clone()).boxed(),
+            config_namespace::control(namespaces, &watching, context.clone(), stop.clone()).boxed(),
+            publish_request::control(requests, &watching, context.clone(), stop.clone()).boxed(),
+        )
+    };
+    // A controller that is stopped before it has its first list waits for that list for ever.
+    let stopped_early = async {
+        stop.cancelled().await;
+        context.known.is_complete().now_or_never().is_none()
+    };
+    tokio::select! {
+        _ = all => {}
+        true = stopped_early => {}
+    }
 }

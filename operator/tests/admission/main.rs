@@ -9,6 +9,7 @@ mod governance;
 mod installed;
 #[path = "../support/kubernetes.rs"]
 mod kubernetes;
+mod meddler;
 mod policies;
 mod requests;
 mod reviews;

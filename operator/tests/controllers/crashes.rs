@@ -1,16 +1,19 @@
-//! Operators that end at every call to the API server, before it happens and after. The next one goes on, and what comes of it is
-//! the same as if nothing had been.
+//! Operators that end at every call to the API server or to a node, before it happens and after. The next one goes on, and what
+//! comes of it is the same as if nothing had been.
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use kube::ResourceExt as _;
+use kube::api::DeleteParams;
 use serde_json::json;
 
 use crate::day_two::{carried_out, change, scale, serving};
 use crate::kubelet::Kubelet;
+use crate::process::Process;
 use crate::proxy::{Ending, Manner, Proxy};
+use crate::relay::Relay;
 use crate::rights;
 use crate::wait::eventually;
 use crate::world::{CLUSTER, World, has, request_spec};
@@ -66,8 +69,8 @@ fn endings(name: &str, only_writes: bool) -> impl Iterator<Item = Ending> {
     })
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_request_is_decided_once_wherever_the_operator_ends() {
+/// A world without an operator, with a namespace that asks for two approvals.
+async fn careful() -> World {
     let mut world = World::serving(1).await;
     let two = json!({"workflow": {"minApprovers": 2}});
     world
@@ -75,6 +78,18 @@ async fn a_request_is_decided_once_wherever_the_operator_ends() {
         .await;
     world.wait_namespace("careful", "Ready").await;
     world.stop_operator().await;
+    world
+}
+
+async fn ask_carefully(world: &World, name: &str) {
+    let mut spec = request_spec("v1");
+    (spec.namespace_ref.name, spec.key) = ("careful".to_owned(), name.to_owned());
+    world.ask(name, "ada", spec).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_is_decided_once_wherever_the_operator_ends() {
+    let world = careful().await;
     let mut crashes = 0;
     for number in 0.. {
         let name = format!("crashed-{number}");
@@ -84,9 +99,7 @@ async fn a_request_is_decided_once_wherever_the_operator_ends() {
                 .expect("without end")
         };
         let look = format!("PATCH publishrequests/{name}/status");
-        let mut spec = request_spec("v1");
-        (spec.namespace_ref.name, spec.key) = ("careful".to_owned(), name.clone());
-        world.ask(&name, "ada", spec).await;
+        ask_carefully(&world, &name).await;
         let status = async || world.request(&name).await.status.unwrap_or_default();
         let is_in = async |state: &str| status().await.state.as_deref() == Some(state);
         let mut is_short = matches!(
@@ -112,6 +125,49 @@ async fn a_request_is_decided_once_wherever_the_operator_ends() {
     }
     // Each look is one call: the status, before it is written and after.
     assert!(crashes >= 2, "only {crashes} crashes");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_is_decided_once_wherever_the_operator_ends_in_its_talk_with_a_node() {
+    let world = careful().await;
+    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Honest).await;
+    let mut crashes = 0;
+    for pieces in 1.. {
+        let name = format!("crashed-{pieces}");
+        let look = format!("PATCH publishrequests/{name}/status");
+        let crashes_before = async |state: &str| {
+            let mut nodes = world.nodes.elsewhere(&world.namespace, CLUSTER);
+            let relay = Relay::before(&mut nodes.nodes[0], pieces).await;
+            let operator = Process::start_towards(&world, &proxy, &nodes);
+            let is_short = tokio::select! {
+                () = relay.ended() => true,
+                _ = world.wait_state(&name, state) => false,
+            };
+            drop(operator);
+            let status = async || world.request(&name).await.status.unwrap_or_default();
+            recover(&world, &look, async || status().await.state.as_deref() == Some(state)).await;
+            is_short
+        };
+        ask_carefully(&world, &name).await;
+        let mut is_short = crashes_before("PendingReview").await;
+        for reviewer in ["bob", "cleo"] {
+            let reviewed = world.review(&name, reviewer, Decision::Approve).await;
+            reviewed.expect("the review is stored");
+        }
+        is_short |= crashes_before("Published").await;
+        expect_published_once(&world.request(&name).await);
+        if !is_short {
+            break;
+        }
+        crashes += 1;
+        // Or each operator would have more to ask about than the one before.
+        let deleted = world
+            .api::<PublishRequest>()
+            .delete(&name, &DeleteParams::default())
+            .await;
+        deleted.expect("it can be deleted");
+    }
+    assert!(crashes >= 4, "only {crashes} crashes");
 }
 
 fn expect_published_once(object: &PublishRequest) {

@@ -2,8 +2,6 @@
 //! meanwhile. Run by `make many-requests`.
 
 use std::io::Write as _;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use confman_api::internal::Decision;
@@ -15,10 +13,11 @@ use kube::runtime::{WatchStreamExt as _, watcher};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
+use crate::process::Process;
 use crate::proxy::{Manner, Proxy};
 use crate::rights;
 use crate::wait::eventually;
-use crate::world::{CLUSTER, World, request_spec};
+use crate::world::{World, request_spec};
 
 /// People at work at the same moment.
 const AT_ONCE: usize = 24;
@@ -33,59 +32,6 @@ const MOST_CALLS_A_SECOND: f64 = 100.0;
 /// So many more may come at once: a hundred requests are no storm.
 const BURST_OF_CALLS: f64 = 500.0;
 const LONGEST_OF_OTHERS: Duration = Duration::from_secs(5);
-
-/// An operator in a process of its own, so that its memory can be told from the test's.
-struct Process(Child);
-
-impl Process {
-    fn start(world: &World, folder: &Path, proxy: &Proxy) -> Self {
-        let kubeconfig = folder.join("kubeconfig");
-        let config = json!({"apiVersion": "v1", "kind": "Config", "current-context": "proxy",
-            "clusters": [{"name": "proxy", "cluster": {"server": proxy.url}}], "users": [{"name": "proxy", "user": {}}],
-            "contexts": [{"name": "proxy", "context": {"cluster": "proxy", "user": "proxy"}}]});
-        std::fs::write(&kubeconfig, config.to_string()).expect("it can be written");
-        let elsewhere = world.nodes.elsewhere(&world.namespace, CLUSTER);
-        let nodes: Vec<_> = elsewhere
-            .nodes
-            .iter()
-            .map(|node| format!("{}|{}", node.courier_url, node.peer_address))
-            .collect();
-        let child = Command::new(env!("CARGO_BIN_EXE_confman-operator"))
-            .args([
-                "run",
-                "--identity",
-                "loaded",
-                "--observe-address",
-                "127.0.0.1:0",
-                "--unguarded",
-            ])
-            .args(["--namespace", &world.namespace, "--watch-namespace", &world.namespace])
-            .args(["--nodes", &format!("{}={}", elsewhere.cluster, nodes.join(","))])
-            .env("KUBECONFIG", kubeconfig)
-            .env("RUST_LOG", "warn")
-            .stdout(Stdio::null())
-            .spawn();
-        Self(child.expect("the operator can be started"))
-    }
-
-    /// The most memory that it has held, in MiB.
-    fn peak_mib(&self) -> u64 {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.0.id())).unwrap_or_default();
-        let line = status
-            .lines()
-            .find_map(|line| line.strip_prefix("VmHWM:"))
-            .unwrap_or_default();
-        let kib: u64 = line.trim().trim_end_matches(" kB").parse().expect("a size");
-        kib / 1024
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 /// Approves each request as soon as the cluster has it, until `count` are published.
 async fn decide(world: &World, count: usize) {
@@ -189,8 +135,7 @@ async fn many_requests_at_once_are_all_decided() {
     let mut world = World::serving(1).await;
     world.stop_operator().await;
     let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Honest).await;
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let operator = Process::start(&world, folder.path(), &proxy);
+    let operator = Process::start(&world, &proxy);
     let namespaces = count.div_ceil(EACH);
     let declaring = futures::stream::iter(0..namespaces).for_each_concurrent(AT_ONCE, async |number| {
         let name = format!("team-{number}");

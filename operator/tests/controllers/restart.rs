@@ -4,6 +4,7 @@ use confman_api::internal::Decision;
 use k8s_openapi::api::coordination::v1::Lease;
 use serde_json::json;
 
+use crate::process::Process;
 use crate::proxy::{Manner, Proxy};
 use crate::rights;
 use crate::wait::eventually;
@@ -97,4 +98,41 @@ async fn of_two_operators_one_leads_and_hands_over() {
     world.create_namespace("payments", "/teams/payments", "platform").await;
     world.wait_namespace("payments", "Ready").await;
     assert!(!proxy.writes().is_empty(), "now it does");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_wakes_up_beside_its_successor_undoes_nothing() {
+    let mut world = World::serving(1).await;
+    world.stop_operator().await;
+    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Honest).await;
+    let sleeper = Process::start(&world, &proxy);
+    let approve = async |name: &str| {
+        world.wait_state(name, "PendingReview").await;
+        let reviewed = world.review(name, "bob", Decision::Approve).await;
+        reviewed.expect("the review is stored");
+    };
+    world.create_request("older", "ada", "v1").await;
+    approve("older").await;
+    sleeper.signal("STOP");
+
+    let _successor = world.start_operator("two").await;
+    wait_holder(&world, "two").await;
+    let older = world.wait_state("older", "Published").await;
+    world.create_request("newer", "ada", "v2").await;
+    approve("newer").await;
+    let newer = world.wait_state("newer", "Published").await;
+    let value = world.read("api-version").await;
+
+    // All of that is news to it, and it believes that it leads.
+    let looks = || proxy.calls("GET leases/confman-operator");
+    let before = looks();
+    sleeper.signal("CONT");
+    eventually("it waits for its turn", async || {
+        (looks() >= before + 3).then_some(()).ok_or("not yet")
+    })
+    .await;
+    assert_eq!(holder(&world).await.as_deref(), Some("two"));
+    assert_eq!(world.request("older").await.status, older.status);
+    assert_eq!(world.request("newer").await.status, newer.status);
+    assert_eq!(world.read("api-version").await, value);
 }

@@ -1,0 +1,82 @@
+//! An operator in a process of its own: its memory can be told from the test's, and it takes signals.
+
+use std::process::{Child, Command, Stdio};
+
+use confman_operator::courier::Elsewhere;
+use serde_json::json;
+use tempfile::NamedTempFile;
+
+use crate::proxy::Proxy;
+use crate::world::{CLUSTER, World};
+
+/// Killed when it is dropped.
+pub(crate) struct Process {
+    child: Child,
+    _kubeconfig: NamedTempFile,
+}
+
+impl Process {
+    /// Starts one that reaches the API server through `proxy`.
+    pub(crate) fn start(world: &World, proxy: &Proxy) -> Self {
+        Self::start_towards(world, proxy, &world.nodes.elsewhere(&world.namespace, CLUSTER))
+    }
+
+    /// The same, with the nodes `elsewhere`.
+    pub(crate) fn start_towards(world: &World, proxy: &Proxy, elsewhere: &Elsewhere) -> Self {
+        let kubeconfig = NamedTempFile::new().expect("a temporary file");
+        let config = json!({"apiVersion": "v1", "kind": "Config", "current-context": "proxy",
+            "clusters": [{"name": "proxy", "cluster": {"server": proxy.url}}], "users": [{"name": "proxy", "user": {}}],
+            "contexts": [{"name": "proxy", "context": {"cluster": "proxy", "user": "proxy"}}]});
+        std::fs::write(&kubeconfig, config.to_string()).expect("it can be written");
+        let nodes: Vec<_> = elsewhere
+            .nodes
+            .iter()
+            .map(|node| format!("{}|{}", node.courier_url, node.peer_address))
+            .collect();
+        let child = Command::new(env!("CARGO_BIN_EXE_confman-operator"))
+            .args([
+                "run",
+                "--identity",
+                "mortal",
+                "--observe-address",
+                "127.0.0.1:0",
+                "--unguarded",
+            ])
+            .args(["--namespace", &world.namespace, "--watch-namespace", &world.namespace])
+            .args(["--nodes", &format!("{}={}", elsewhere.cluster, nodes.join(","))])
+            .env("KUBECONFIG", kubeconfig.path())
+            .env("CONFMAN_LOG", "warn")
+            .stdout(Stdio::null())
+            .spawn();
+        Self {
+            child: child.expect("the operator can be started"),
+            _kubeconfig: kubeconfig,
+        }
+    }
+
+    /// Sends it a signal, such as `STOP`.
+    pub(crate) fn signal(&self, name: &str) {
+        let sent = Command::new("kill")
+            .args(["-s", name, &self.child.id().to_string()])
+            .status();
+        assert!(sent.expect("kill can be run").success());
+    }
+
+    /// The most memory that it has held, in MiB.
+    pub(crate) fn peak_mib(&self) -> u64 {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap_or_default();
+        let line = status
+            .lines()
+            .find_map(|line| line.strip_prefix("VmHWM:"))
+            .unwrap_or_default();
+        let kib: u64 = line.trim().trim_end_matches(" kB").parse().expect("a size");
+        kib / 1024
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
