@@ -24,7 +24,9 @@ spec:
       - ApplyOutOfSyncOnly=true
     # Admission refuses a namespace whose cluster is not there yet; the next try finds it.
     retry:
-      limit: -1
+      # A commit that is refused must not keep out the one that mends it. Before Argo CD 3.2 leave `refresh` out: the limit ends the wait.
+      refresh: true
+      limit: 10
       backoff:
         duration: 10s
         factor: 2
