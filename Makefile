@@ -86,7 +86,9 @@ mistakes: build ## Plant mistakes in the nodes, one after the other, and see tha
 
 .PHONY: failover
 failover: build ## Measure how long nothing can be written when the leader dies, and when it hands over (TIMES=50 of each, as root)
-	@$(STEP) "failover" $(BINARIES)/chaos --kinds kill-leader,handover --rounds "$(or $(TIMES),50)" $(if $(SEED),--seed $(SEED))
+	@# Apart, or the pause after a kill would count for the handover just before it too.
+	@for kind in kill-leader handover; do \
+	$(STEP) "$$kind" $(BINARIES)/chaos --kinds $$kind --rounds "$(or $(TIMES),50)" $(if $(SEED),--seed $(SEED)); done
 
 .PHONY: large-state
 large-state: prepare ## Take snapshots of 1 GiB and replace a member that has it, under 1,000 writes a second (MIB=1024 RATE=1000; release build)
