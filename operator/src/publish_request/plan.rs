@@ -47,12 +47,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     }
     match &observed.view {
         View::NotYet(reason, message) => Plan::Wait(reason, message.clone()),
-        View::Unknown => submit(observed),
-        View::Lost => {
-            let message = "it was made for an earlier cluster of this name, and this one knows nothing of it, as after a restore from an \
-                           older backup: what it asks for is not published. Delete it, and apply it again";
-            Plan::Stall("OfAnotherCluster", message.to_owned())
-        }
+        View::Unknown | View::Lost => submit(observed),
         View::Known(known) => Plan::Relay(relays(observed, known)),
     }
 }
@@ -71,6 +66,11 @@ fn submit(observed: &Observed) -> Plan {
         Err(error) => return Plan::Stall("InvalidSpec", error.to_string()),
     };
     match translate::requester_stamp(requested_by, &namespace, &object.name_any()) {
+        Ok(_) if matches!(observed.view, View::Lost) => {
+            let message = "it was made for an earlier cluster of this name, and this one knows nothing of it, as after a restore from an \
+                           older backup: what it asks for is not published. Delete it, and apply it again";
+            Plan::Stall("OfAnotherCluster", message.to_owned())
+        }
         Ok(requester) => Plan::Submit(Box::new(SubmitRequest {
             request_id: observed.id.clone(),
             spec,
