@@ -357,9 +357,13 @@ impl Nemesis<'_> {
     }
 
     async fn step_clock(&mut self, node: usize) -> anyhow::Result<bool> {
-        self.cluster.set_clock(node, clock_step(&mut self.random))?;
-        tokio::time::sleep(Duration::from_secs(2)).await;
-        self.linger().await;
+        // Back, then ahead: the `Date` of answers never goes back, so only the second step shows that the node hears of them.
+        let step = clock_step(&mut self.random).abs();
+        for seconds in [-step, step] {
+            self.cluster.set_clock(node, seconds)?;
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            self.linger().await;
+        }
         Ok(call::clock_error(&self.cluster.http()[node]).await?.abs() >= SMALL_STEP / 2)
     }
 
