@@ -159,14 +159,14 @@ newest-kube: build ## Run what needs an API server on the newest Kubernetes that
 	cargo test --workspace --locked --no-fail-fast --test admission --test guards --test controllers --test charts
 
 .PHONY: bench
-bench: prepare ## Measure Confman beside etcd, and what growth costs, into docs/performance/ (release build: 40 minutes the first time)
+bench: prepare ## Measure Confman beside etcd, and what growth costs, into docs/reference/benchmarks/ (release build: 40 minutes the first time)
 	@$(STEP) "release build" e2e/release build --workspace --release --locked --bin confman-node --bin load
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(LOAD) compare --report docs/performance
-	@$(LOAD) growth --report docs/performance
+	@$(LOAD) compare --report docs/reference/benchmarks
+	@$(LOAD) growth --report docs/reference/benchmarks
 
 .PHONY: bench-node
-bench-node: prepare ## Measure a node beside the goals of docs/performance.md (release build)
+bench-node: prepare ## Measure a node beside the goals of docs/reference/benchmarks.md (release build)
 	@$(STEP) "release build" e2e/release build --workspace --release --locked --bin confman-node --bin load
 	@$(STEP) "validation, permission" e2e/release bench --workspace --locked --quiet --bench goals
 	@$(STEP) "stale reads of one node" $(LOAD) reads --nodes 1 --clients 64,256
@@ -191,7 +191,7 @@ krew: build ## Pack the plugin for this machine as krew installs it
 	@operator/plugin/pack
 
 .PHONY: screens
-screens: build ## Record the screens of docs/kubectl-confman.md anew
+screens: build ## Record the screens of docs/reference/kubectl-confman.md anew
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(STEP) "screens" env CONFMAN_WRITE_GENERATED=1 cargo test --workspace --locked --test plugin -- screens
 

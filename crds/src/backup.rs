@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::tls::SecretRef;
 
-/// Backups that the leader takes by itself, see `docs/backup.md`.
+/// Backups that the leader takes by itself, see `docs/operations/backup-and-recovery.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Backup {

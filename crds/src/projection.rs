@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/projections.md`.
+/// A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/guides/projections.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Projection {

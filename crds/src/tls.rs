@@ -12,7 +12,7 @@ pub struct SecretRef {
     pub name: String,
 }
 
-/// TLS on the port for clients, see `docs/operating.md`. Nodes take up a new certificate while they run.
+/// TLS on the port for clients, see `docs/operations/configuration.md`. Nodes take up a new certificate while they run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What must happen before a change is published; see `docs/workflow.md`.
+/// What must happen before a change is published; see `docs/concepts/approvals.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Workflow {
@@ -64,7 +64,7 @@ pub enum Channel {
     Http,
 }
 
-/// What the values of a namespace must look like: exactly one of `inline`, `ref` and `configMapRef`; see `docs/schemas.md`.
+/// What the values of a namespace must look like: exactly one of `inline`, `ref` and `configMapRef`; see `docs/guides/schemas.md`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [

@@ -1,4 +1,4 @@
-//! A second verifier of audit exports, written after `docs/audit-format.md` alone: it shares no code with the product, so
+//! A second verifier of audit exports, written after `docs/reference/audit-format.md` alone: it shares no code with the product, so
 //! that a mistake there is not repeated here.
 
 mod chain;

@@ -164,9 +164,9 @@ fn what_is_missing_at_the_end_is_seen_by_the_last_line_or_by_a_noted_head() {
     assert!(!judge(&anew, Some(&anchor)).objections.is_empty(), "a chain made anew");
 }
 
-/// The code blocks of `docs/audit-format.md` in `language`.
+/// The code blocks of `docs/reference/audit-format.md` in `language`.
 fn documented(language: &str) -> Vec<String> {
-    let page = std::fs::read_to_string(confman_e2e::tidy::repository_root().join("docs/audit-format.md"));
+    let page = std::fs::read_to_string(confman_e2e::tidy::repository_root().join("docs/reference/audit-format.md"));
     let page = page.expect("the page is there");
     let opening = format!("```{language}\n");
     let blocks = page.split(opening.as_str()).skip(1);

@@ -19,10 +19,10 @@ const ABOVE_OPERATIONS: &str = "\
 # HTTP interface
 
 Generated from the OpenAPI description by `make generate`. Every node serves that description at `/api/v1/openapi.json`; it is
-[in the repository](../node/api/openapi.json) too, with the shape of each body that is named here.
+[in the repository](../../node/api/openapi.json) too, with the shape of each body that is named here.
 
-Callers show an API key (`X-API-Key`), a bearer token or a client certificate: see [access](access.md). What they may not read does
-not exist for them. Errors are [problems](problems/) (RFC 9457), sizes and times have [limits](limits.md). `{path}` spans several
+Callers show an API key (`X-API-Key`), a bearer token or a client certificate: see [access](../security/authentication.md). What they may not read does
+not exist for them. Errors are [problems](../problems/) (RFC 9457), sizes and times have [limits](limits.md). `{path}` spans several
 segments; its slashes may be encoded as `%2F`. An answer carries `X-Correlation-Id` and `traceparent`, and `Confman-Index` where it is
 read from the log: it holds everything up to that index at least.
 
@@ -59,7 +59,7 @@ fn hold(name: &str, generated: &str) -> anyhow::Result<()> {
 
 #[test]
 fn the_committed_page_of_limits_is_the_table_of_the_code() -> anyhow::Result<()> {
-    hold("limits.md", &format!("{ABOVE_LIMITS}{}", limits::table()))
+    hold("reference/limits.md", &format!("{ABOVE_LIMITS}{}", limits::table()))
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn the_committed_page_of_the_interface_is_the_description() -> anyhow::Result<()
             write_operation(&mut page, operation)?;
         }
     }
-    hold("http-api.md", &page)
+    hold("reference/http-api.md", &page)
 }
 
 /// `config` of `/api/v1/config/{path}`.
@@ -147,7 +147,7 @@ fn contents(content: &Map<String, Value>) -> String {
 }
 
 fn links(problems: &[String]) -> String {
-    let links = problems.iter().map(|name| format!("[`{name}`](problems/{name}.md)"));
+    let links = problems.iter().map(|name| format!("[`{name}`](../problems/{name}.md)"));
     links.collect::<Vec<_>>().join(", ")
 }
 

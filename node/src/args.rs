@@ -134,7 +134,7 @@ pub struct RunArgs {
     pub log: LogArgs,
 }
 
-/// Options of backups, see `docs/backup.md`.
+/// Options of backups, see `docs/operations/backup-and-recovery.md`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct BackupArgs {
     /// Where backups go: `file:///FOLDER` or `s3://BUCKET/PREFIX` (credentials, region and endpoint of a bucket come from
@@ -149,7 +149,7 @@ pub struct BackupArgs {
     pub backup_keep: usize,
 }
 
-/// Options of webhooks, see `docs/webhooks.md`.
+/// Options of webhooks, see `docs/guides/webhooks.md`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct WebhookArgs {
     /// Folder with the files of webhook secrets; without it no webhook is sent.

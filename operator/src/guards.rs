@@ -86,7 +86,7 @@ impl Guards {
         }
         let wrong = wrong.join("; ");
         Some(format!(
-            "{wrong}. Nothing that people write is relayed until what was installed is back: docs/installing.md says how"
+            "{wrong}. Nothing that people write is relayed until what was installed is back: docs/operations/installation.md says how"
         ))
     }
 

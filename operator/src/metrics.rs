@@ -199,7 +199,7 @@ mod tests {
 
     #[test]
     fn the_documentation_names_every_metric() {
-        let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating.md");
+        let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
         let page = std::fs::read_to_string(page).expect("the page is there");
         let exposition = exposition();
         let names: Vec<_> = exposition

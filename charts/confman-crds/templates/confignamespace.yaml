@@ -129,7 +129,7 @@ spec:
               projections:
                 description: '`ConfigMap`s that always hold the published values: at most 16.'
                 items:
-                  description: A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/projections.md`.
+                  description: A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
                       description: Its name. One that somebody else has made is left alone.
@@ -260,7 +260,7 @@ spec:
               webhooks:
                 description: 'Who is told what happens here: at most 16.'
                 items:
-                  description: Where events of a namespace are sent; see `docs/webhooks.md`.
+                  description: Where events of a namespace are sent; see `docs/guides/webhooks.md`.
                   properties:
                     events:
                       description: What is sent; everything when not given.
@@ -482,7 +482,7 @@ spec:
               projections:
                 description: 'The projections in force: those of the last spec that the cluster did not refuse.'
                 items:
-                  description: A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/projections.md`.
+                  description: A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
                       description: Its name. One that somebody else has made is left alone.

@@ -1,4 +1,4 @@
-//! The dependency arrows of `docs/architecture.md`, read from `cargo metadata`.
+//! The dependency arrows of `docs/development/architecture.md`, read from `cargo metadata`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

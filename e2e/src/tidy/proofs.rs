@@ -3,7 +3,7 @@
 use super::{Finding, TrackedFile};
 
 /// The page whose tables end with a column of tests.
-const PAGE: &str = "docs/threat-model.md";
+const PAGE: &str = "docs/security/threat-model.md";
 
 /// Every test in the last column that no source file has.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {

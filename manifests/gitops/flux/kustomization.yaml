@@ -24,7 +24,7 @@ spec:
     name: config
   path: ./production
   targetNamespace: config
-  # Who asks. In the Kubernetes namespace of the Kustomization, with the rights that docs/gitops.md names and no others.
+  # Who asks. In the Kubernetes namespace of the Kustomization, with the rights that docs/guides/gitops.md names and no others.
   serviceAccountName: config
   # Taking an object out of Git never takes a published value back. It withdraws a request that is still open.
   prune: true

@@ -2,7 +2,7 @@
 //!
 //! There is one chain for the whole cluster. A page (`application/json`) has the events that the caller may read and the
 //! query asks for, without those in between. An export (`application/x-ndjson`) is the whole chain as [`AuditLine`]s: what
-//! is not shown is a stub, so that every export can be verified. `docs/audit-format.md` describes both.
+//! is not shown is a stub, so that every export can be verified. `docs/reference/audit-format.md` describes both.
 
 use confman_core::audit::{AuditEvent, AuditStub};
 use confman_core::digest::Digest;

@@ -1,4 +1,4 @@
-//! What a node decides without disk and network, each beside its goal: docs/performance.md says what the figures mean.
+//! What a node decides without disk and network, each beside its goal: docs/reference/benchmarks.md says what the figures mean.
 
 mod applying;
 

@@ -192,7 +192,7 @@ fn documentation(file: &str) -> std::path::PathBuf {
 
 #[test]
 fn the_committed_table_of_metrics_is_that_of_the_code() {
-    let path = documentation("observability.md");
+    let path = documentation("reference/metrics.md");
     let committed = std::fs::read_to_string(&path).expect("the page is there");
     let (above, rest) = committed
         .split_once(BEGIN)
@@ -204,7 +204,7 @@ fn the_committed_table_of_metrics_is_that_of_the_code() {
     } else {
         assert!(
             committed == generated,
-            "docs/observability.md is not current; run `make generate`"
+            "docs/reference/metrics.md is not current; run `make generate`"
         );
     }
 }
@@ -221,7 +221,7 @@ fn rules_and_dashboard_name_only_metrics_that_there_are() {
         })
     };
     for file in [
-        "observability.md",
+        "operations/monitoring.md",
         "../charts/confman/observability/alerts.yaml",
         "../charts/confman/observability/dashboard.json",
     ] {
@@ -238,7 +238,7 @@ fn rules_and_dashboard_name_only_metrics_that_there_are() {
 #[test]
 fn the_page_says_of_each_alert_what_to_do() {
     let read = |file: &str| std::fs::read_to_string(documentation(file)).expect("the file is there");
-    let page = read("observability.md");
+    let page = read("operations/monitoring.md");
     for file in ["alerts.yaml", "operator-alerts.yaml"] {
         let rules = read(&format!("../charts/confman/observability/{file}"));
         let alerts: Vec<_> = rules
@@ -253,7 +253,7 @@ fn the_page_says_of_each_alert_what_to_do() {
                 "no row for {alert}"
             );
             assert!(
-                rules.contains(&format!("observability.md#{anchor} ")),
+                rules.contains(&format!("operations/monitoring.md#{anchor} ")),
                 "{alert} names no row"
             );
         }

@@ -34,7 +34,7 @@ pub(crate) struct Failure {
 }
 
 impl Kind {
-    /// The table in `docs/kubectl-confman.md`.
+    /// The table in `docs/reference/kubectl-confman.md`.
     const fn exit_code(self) -> u8 {
         match self {
             Self::Unread => 0,

@@ -316,7 +316,7 @@ fn adopt(observed: &Observed) -> Option<Standing> {
         return Some(Standing::Forming("Adopting", message));
     }
     let message = format!(
-        "spec.adoptClusterId: nothing is left of cluster {id} on the volumes. Restore a backup into a new cluster: docs/backup.md"
+        "spec.adoptClusterId: nothing is left of cluster {id} on the volumes. Restore a backup into a new cluster: docs/operations/backup-and-recovery.md"
     );
     Some(Standing::Stalled("NothingToAdopt", message))
 }

@@ -176,7 +176,7 @@ pub(super) fn refused(observed: &Observed) -> Option<Wanted> {
     if was_refused(NOTHING_LEFT) || rest.is_none() {
         let message = format!(
             "no member answered that had anything left, so the annotation {CONSENT} counts nothing. Restore a backup into a new \
-             cluster (docs/backup.md), or remove it, and give it again once all that can come back have: {remove}"
+             cluster (docs/operations/backup-and-recovery.md), or remove it, and give it again once all that can come back have: {remove}"
         );
         return say(NOTHING_LEFT, message);
     }
@@ -218,7 +218,9 @@ pub(super) fn standing(observed: &Observed) -> Option<Standing> {
     }
     let gone = gone.join("; ");
     let Some(furthest) = rest.and_then(|rest| rest.furthest()) else {
-        let message = format!("no member is left: {gone}. Restore a backup into a new cluster: docs/backup.md");
+        let message = format!(
+            "no member is left: {gone}. Restore a backup into a new cluster: docs/operations/backup-and-recovery.md"
+        );
         return Some(Standing::Stalled("QuorumLost", message));
     };
     let (pod, id) = (&observed.nodes[furthest].pod, &observed.id);
@@ -227,7 +229,7 @@ pub(super) fn standing(observed: &Observed) -> Option<Standing> {
         "no majority of the {voters} members is left: {gone}. Nothing can be published; {pod} still answers stale reads. If the \
          others come back, the cluster goes on by itself. If they never will, make a new cluster of what {pod} has; what only the \
          others had is lost then, and open requests are withdrawn: kubectl -n {namespace} annotate confmancluster {cluster} \
-         {CONSENT}={id} --overwrite. Or restore a backup that is newer: docs/backup.md"
+         {CONSENT}={id} --overwrite. Or restore a backup that is newer: docs/operations/backup-and-recovery.md"
     );
     Some(Standing::Stalled("QuorumLost", message))
 }

@@ -1,4 +1,4 @@
-//! What people try who have a right to the API server and none to decide. `docs/threat-model.md` names each of these tests.
+//! What people try who have a right to the API server and none to decide. `docs/security/threat-model.md` names each of these tests.
 
 use confman_crds::PublishRequest;
 use confman_operator::translate;

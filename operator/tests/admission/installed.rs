@@ -149,7 +149,7 @@ async fn samples_are_taken_in_the_order_of_their_names() {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_request_in_the_documentation_is_admitted() {
     let world = World::new().await;
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/publish-requests.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/publishing.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let examples: Vec<_> = page
         .split("```yaml\n")

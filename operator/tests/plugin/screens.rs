@@ -1,4 +1,4 @@
-//! `docs/kubectl-confman.md` is a session: every command in it is typed here, in order, and must print what stands below it.
+//! `docs/reference/kubectl-confman.md` is a session: every command in it is typed here, in order, and must print what stands below it.
 //!
 //! `make screens` records them anew.
 
@@ -17,7 +17,7 @@ const QUESTION: &str = "[y/N] ";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_screens_in_the_documentation_are_what_people_see() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/kubectl-confman.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/kubectl-confman.md");
     let page = std::fs::read_to_string(&path).expect("the page can be read");
     let cluster = Cluster::serving().await;
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));

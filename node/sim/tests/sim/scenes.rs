@@ -1,4 +1,4 @@
-//! Scenes that other clusters have played badly, by name in `docs/testing.md`; each with five members and nothing else that
+//! Scenes that other clusters have played badly, by name in `docs/development/testing.md`; each with five members and nothing else that
 //! disturbs them.
 
 use std::collections::BTreeSet;

@@ -90,5 +90,5 @@ fn parse<T, E: std::fmt::Display>(
 
 fn action(text: &str) -> Result<AuditAction, &'static str> {
     let parsed: Result<_, Error> = AuditAction::deserialize(text.into_deserializer());
-    parsed.map_err(|_| "no such action; docs/audit-format.md lists them")
+    parsed.map_err(|_| "no such action; docs/reference/audit-format.md lists them")
 }

@@ -180,7 +180,7 @@ fn cannot_grow(claim: &str, said: &str, observed: &Observed) -> String {
     } else {
         format!(
             "set spec.replicas to 3: once three members vote, this message says how to replace the volumes one at a time. Or back \
-             up, and restore into a new cluster: docs/backup.md. Do not delete {claim} now: its data could be lost"
+             up, and restore into a new cluster: docs/operations/backup-and-recovery.md. Do not delete {claim} now: its data could be lost"
         )
     };
     format!(
