@@ -13,7 +13,7 @@ export PATH := $(HOME)/.cargo/bin:$(HOME)/.cache/confman/tools/bin:$(PATH):/usr/
 
 # Always the whole workspace: building one crate alone would choose other features and build dependencies twice.
 BINARIES := $(CARGO_TARGET_DIR)/debug
-STEP := e2e/step
+STEP := e2e/scripts/step
 PREFIX ?= $(HOME)/.local
 LOAD := $(CARGO_TARGET_DIR)/release/load
 FLUX := $(HOME)/.cache/confman/flux
@@ -40,7 +40,7 @@ demo-down: ## Remove everything that `make demo` made
 
 .PHONY: test
 test: ## Run every test: units, storage, nodes over sockets, operator against a real API server, the story on real pods
-	@e2e/test
+	@e2e/scripts/test
 
 .PHONY: e2e
 e2e: build ## Run only the story on real pods
@@ -49,7 +49,7 @@ e2e: build ## Run only the story on real pods
 
 .PHONY: lifecycle
 lifecycle: prepare ## After the story: lose the leader, a volume, everything; upgrade, back up and restore (real pods; builds a second program)
-	@e2e/next-version
+	@e2e/scripts/next-version
 	@$(MAKE) build
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(STEP) "the life of a cluster on real pods" cargo test --workspace --locked --test lifecycle -- --ignored --nocapture
@@ -57,9 +57,9 @@ lifecycle: prepare ## After the story: lose the leader, a volume, everything; up
 .PHONY: proofs
 proofs: prepare ## Play a million random workflows, or WORKFLOWS of them, and every order of six commands (release build)
 	@$(STEP) "workflows, judged by their audit export" env CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \
-	e2e/release test --workspace --locked --release --test audit -- however_many_workflows --nocapture
+	e2e/scripts/release test --workspace --locked --release --test audit -- however_many_workflows --nocapture
 	@$(STEP) "every order of commands" env CONFMAN_MODEL_DEPTH=6 \
-	e2e/release test --workspace --locked --release --test core -- model:: --nocapture
+	e2e/scripts/release test --workspace --locked --release --test core -- model:: --nocapture
 
 .PHONY: sim
 sim: prepare ## Simulate clusters whose members crash and whose networks fail (SEEDS=5000 from SEED=1; TRACE=1 prints what happens)
@@ -68,7 +68,7 @@ sim: prepare ## Simulate clusters whose members crash and whose networks fail (S
 
 .PHONY: schemathesis
 schemathesis: build ## Call a node with what its OpenAPI description allows, and with what it does not (EXAMPLES=25 for each operation)
-	@$(STEP) "schemathesis" e2e/schemathesis
+	@$(STEP) "schemathesis" e2e/scripts/schemathesis
 
 .PHONY: chaos
 chaos: build ## Kill, stop, cut off and unplug nodes under load, and judge what clients were told (SECONDS=300 SEED= NODES=3, as root)
@@ -92,7 +92,7 @@ failover: build ## Measure how long nothing can be written when the leader dies,
 
 .PHONY: large-state
 large-state: prepare ## Take snapshots of 1 GiB and replace a member that has it, under 1,000 writes a second (MIB=1024 RATE=1000; release build)
-	@$(STEP) "release build" e2e/release build --workspace --release --locked
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked
 	@$(STEP) "large state" $(CARGO_TARGET_DIR)/release/large-state --mib "$(or $(MIB),1024)" --rate "$(or $(RATE),1000)"
 
 .PHONY: many-requests
@@ -109,7 +109,7 @@ damage: prepare ## Flip a bit of a volume or cut a file short, again and again, 
 
 .PHONY: upgrades
 upgrades: prepare ## Upgrade a cluster to the next version under load, and back (builds a second program)
-	@e2e/upgrades
+	@e2e/scripts/upgrades
 
 .PHONY: fuzz
 fuzz: prepare ## Feed everything that a node parses with what a fuzzer makes up (SECONDS=60 for each target, TARGETS="path body")
@@ -122,7 +122,7 @@ verify: prepare ## Check format, lints, docs, dependencies, tidiness and generat
 	@$(STEP) "lints of planted mistakes" cargo clippy --workspace --features confman-sim/planted-mistakes --test core --test sim --locked --quiet -- -D warnings
 	@for crate in core api crds; do $(STEP) "confman-$$crate alone" cargo check --package confman-$$crate --locked --quiet; done
 	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
-	@$(STEP) "bans, licences, sources" e2e/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
+	@$(STEP) "bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
 	@$(STEP) "tidy, dependency arrows" cargo test --workspace --locked --quiet --test tidy --test dependencies
 	@$(STEP) "generated files" cargo test --workspace --locked --quiet committed
 
@@ -138,8 +138,8 @@ generate: prepare ## Write the generated files again (every test named ...commit
 
 .PHONY: images
 images: prepare ## Write the images to install, without Docker, each with the list of what is in it (REGISTRY=localhost TAG=the version; release build)
-	@$(STEP) "release build" e2e/release build --workspace --release --locked --bin confman-node --bin confman-operator
-	@$(STEP) "images" e2e/images "$(CARGO_TARGET_DIR)/release" target/images
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin confman-operator
+	@$(STEP) "images" e2e/scripts/images "$(CARGO_TARGET_DIR)/release" target/images
 
 .PHONY: gitops
 # As e2e/kube is built, whose packages serve here too.
@@ -160,15 +160,15 @@ newest-kube: build ## Run what needs an API server on the newest Kubernetes that
 
 .PHONY: bench
 bench: prepare ## Measure Confman beside etcd, and what growth costs, into docs/reference/benchmarks/ (release build: 40 minutes the first time)
-	@$(STEP) "release build" e2e/release build --workspace --release --locked --bin confman-node --bin load
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(LOAD) compare --report docs/reference/benchmarks
 	@$(LOAD) growth --report docs/reference/benchmarks
 
 .PHONY: bench-node
 bench-node: prepare ## Measure a node beside the goals of docs/reference/benchmarks.md (release build)
-	@$(STEP) "release build" e2e/release build --workspace --release --locked --bin confman-node --bin load
-	@$(STEP) "validation, permission" e2e/release bench --workspace --locked --quiet --bench goals
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
+	@$(STEP) "validation, permission" e2e/scripts/release bench --workspace --locked --quiet --bench goals
 	@$(STEP) "stale reads of one node" $(LOAD) reads --nodes 1 --clients 64,256
 	@$(STEP) "stale reads of three nodes" $(LOAD) reads --nodes 3 --clients 64,256
 	@$(STEP) "pages of 100,000 keys" $(LOAD) pages
@@ -176,8 +176,8 @@ bench-node: prepare ## Measure a node beside the goals of docs/reference/benchma
 
 .PHONY: profile
 profile: prepare ## Count which functions a busy node spends its time in, for the next release builds (builds programs that count: 20 minutes)
-	@$(STEP) "release build" e2e/release build --workspace --release --locked --bin confman-node --bin load
-	@$(STEP) "profile" e2e/profile
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
+	@$(STEP) "profile" e2e/scripts/profile
 
 .PHONY: install-plugin
 install-plugin: build ## Install `kubectl confman` with its completion for this user (PREFIX=~/.local)
@@ -201,4 +201,4 @@ build: prepare ## Build every program
 
 .PHONY: prepare
 prepare: ## Install what this machine lacks (Debian as root), or say what to install
-	@e2e/prepare
+	@e2e/scripts/prepare

@@ -48,7 +48,7 @@ impl Helm {
 
     /// Runs a command without showing it.
     pub fn quiet(&self, arguments: &[&str]) -> anyhow::Result<String> {
-        let mut command = Command::new(repository_root().join("e2e/helm"));
+        let mut command = Command::new(repository_root().join("e2e/scripts/helm"));
         command
             .args(arguments)
             .stdin(Stdio::null())
@@ -56,7 +56,7 @@ impl Helm {
         if let Some(kubeconfig) = &self.kubeconfig {
             command.env("KUBECONFIG", kubeconfig);
         }
-        let output = command.output().context("run e2e/helm")?;
+        let output = command.output().context("run e2e/scripts/helm")?;
         anyhow::ensure!(
             output.status.success(),
             "helm {}: {}",

@@ -1,4 +1,4 @@
-// Builds the programs of a cluster from their Go modules, each again only when its sources changed.
+// Installs the programs of a cluster from conda-forge or builds them from their Go modules, each again only when its sources changed.
 
 package main
 
@@ -28,22 +28,29 @@ type built struct {
 	// Which versions it is made of, where that is not the module's go.mod. Such a program has a folder of its own, and is built
 	// only when it is named.
 	versions string
+	// The conda-forge packages that replace the build where micromamba can install them.
+	packages []string
+	// Only the node level needs it.
+	forPods bool
 }
 
 // kubernetes are the names under which one program is all of Kubernetes.
 var kubernetes = []string{
-	"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet", "kube-proxy", "volumes",
+	"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet", "kube-proxy",
 }
 
 var targets = []built{
-	{name: "kube", module: ".", target: ".", sources: []string{"main.go", "volumes", "go.mod", "go.sum"}, links: kubernetes},
+	{name: "etcd", module: ".", target: "./etcd", sources: []string{"etcd", "go.mod", "go.sum"}},
 	{
-		name: "newest", module: ".", target: ".", sources: []string{"main.go", "volumes", "newest.mod", "newest.sum"}, links: kubernetes,
+		name: "kube", module: ".", target: ".", sources: []string{"main.go", "go.mod", "go.sum"}, links: kubernetes,
+		packages: []string{"kubernetes-server=1.34.3", "kubernetes-node=1.34.3", "kubernetes-client=1.34.3"},
+	},
+	{
+		name: "newest", module: ".", target: ".", sources: []string{"main.go", "newest.mod", "newest.sum"}, links: kubernetes,
 		versions: "newest.mod",
 	},
-	{name: "coredns", module: "dns", target: ".", sources: []string{"dns"}},
-	{name: "pause", module: ".", target: "./pause", sources: []string{"pause", "go.mod"}},
-	{name: "helm", module: "helm", target: "helm.sh/helm/v4/cmd/helm", sources: []string{"helm"}},
+	{name: "coredns", module: "dns", target: ".", sources: []string{"dns"}, packages: []string{"coredns=1.8.4"}, forPods: true},
+	{name: "pause", module: ".", target: "./pause", sources: []string{"pause", "go.mod"}, forPods: true},
 }
 
 // buildWords builds the named program only, or all of them.
@@ -68,7 +75,7 @@ func build(whole bool) error {
 		}
 	}
 	for _, target := range targets {
-		if !whole && target.name != "kube" || target.versions != "" {
+		if !whole && target.forPods || target.versions != "" {
 			continue
 		}
 		if err := target.make(); err != nil {
@@ -99,7 +106,39 @@ func (b built) make() error {
 	if b.isCurrent(hash) {
 		return nil
 	}
-	fmt.Printf("    building %s; from nothing the largest takes 5 minutes on two cores\n", b.name)
+	if !b.install(held) {
+		if err := b.compile(sources, held); err != nil {
+			return err
+		}
+	}
+	return writeWhole(b.hashFile(), []byte(hash), 0o644)
+}
+
+// install reports whether the program could be taken from conda-forge.
+func (b built) install(held *os.File) bool {
+	if _, err := exec.LookPath("micromamba"); err != nil || len(b.packages) == 0 {
+		return false
+	}
+	fmt.Printf("    installing %s\n", strings.Join(b.packages, " "))
+	// Relative, because the node level mounts this directory at another path.
+	prefix := filepath.Join("packages", b.name)
+	arguments := []string{"create", "--quiet", "--yes", "--override-channels", "--channel", "conda-forge", "--prefix", filepath.Join(b.folder(), prefix)}
+	command := exec.Command("micromamba", append(arguments, b.packages...)...)
+	command.ExtraFiles = []*os.File{held}
+	output, err := command.CombinedOutput()
+	for _, name := range b.commands() {
+		if err == nil {
+			err = b.link(name, filepath.Join(prefix, "bin", name))
+		}
+	}
+	if err != nil {
+		fmt.Printf("%s    installation failed, falling back to the sources: %v\n", output, err)
+	}
+	return err == nil
+}
+
+func (b built) compile(sources string, held *os.File) error {
+	fmt.Printf("    building %s, once\n", b.name)
 	versions := "go.mod"
 	if b.versions != "" {
 		versions = b.versions
@@ -117,10 +156,8 @@ func (b built) make() error {
 	}
 	// A running cluster keeps the program that it started with: the new one gets the name only when it is whole.
 	fresh := filepath.Join(b.folder(), "."+b.name+".new")
-	command := exec.Command("go", "build", "-modfile", versions, "-trimpath", "-gcflags", "all=-dwarf=false", "-ldflags", flags, "-o", fresh, b.target)
+	command := exec.Command(filepath.Join(sources, "../scripts/go"), "build", "-modfile", versions, "-ldflags", flags, "-o", fresh, b.target)
 	command.Dir = filepath.Join(sources, b.module)
-	// The compiler is short-lived, and need not collect its garbage as often as a server.
-	command.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false", "GOGC=400")
 	command.Stdout, command.Stderr = os.Stdout, os.Stderr
 	// The compiler goes on when this call is killed. Until then nobody else may write the same file.
 	command.ExtraFiles = []*os.File{held}
@@ -131,15 +168,30 @@ func (b built) make() error {
 		return err
 	}
 	for _, link := range b.links {
-		path := filepath.Join(b.folder(), link)
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		if err := os.Symlink(b.name, path); err != nil {
+		if err := b.link(link, b.name); err != nil {
 			return err
 		}
 	}
-	return writeWhole(b.hashFile(), []byte(hash), 0o644)
+	return nil
+}
+
+func (b built) link(name, target string) error {
+	if _, err := os.Stat(filepath.Join(b.folder(), target)); err != nil {
+		return err
+	}
+	path := filepath.Join(b.folder(), name)
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return os.Symlink(target, path)
+}
+
+// commands are the names by which the program is run.
+func (b built) commands() []string {
+	if len(b.links) > 0 {
+		return b.links
+	}
+	return []string{b.name}
 }
 
 func (b built) folder() string {
@@ -156,7 +208,7 @@ func (b built) isCurrent(hash string) bool {
 	if err != nil || string(recorded) != hash {
 		return false
 	}
-	for _, name := range append([]string{b.name}, b.links...) {
+	for _, name := range b.commands() {
 		if _, err := os.Stat(filepath.Join(b.folder(), name)); err != nil {
 			return false
 		}
@@ -167,6 +219,7 @@ func (b built) isCurrent(hash string) bool {
 // hash covers the sources that make the program what it is.
 func (b built) hash(sources string) (string, error) {
 	sum := sha256.New()
+	fmt.Fprintln(sum, b.packages)
 	for _, source := range b.sources {
 		err := filepath.WalkDir(filepath.Join(sources, source), func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {

@@ -38,7 +38,6 @@ var programs = []person{
 	{file: "kube-proxy", name: "system:kube-proxy"},
 	{file: "kubelet", name: "system:node:" + nodeName, groups: []string{"system:nodes"}},
 	{file: "coredns", name: "system:coredns", groups: []string{systemMasters}},
-	{file: "volumes", name: "system:volumes", groups: []string{systemMasters}},
 }
 
 type person struct {

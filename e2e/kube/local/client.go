@@ -1,4 +1,4 @@
-// The API server as this tool asks it: plain reads as the admin, and kubectl for what has to be applied.
+// The API server as this tool asks it: plain requests as the admin, and kubectl for what has to be applied.
 
 package main
 
@@ -29,13 +29,22 @@ func (c *cluster) client() (*client, error) {
 }
 
 func (c *client) get(path string) (string, error) {
-	answer, err := c.http.Get(c.server + path)
+	return c.send(http.MethodGet, path, "")
+}
+
+func (c *client) send(method, path, manifest string) (string, error) {
+	request, err := http.NewRequest(method, c.server+path, strings.NewReader(manifest))
+	if err != nil {
+		return "", err
+	}
+	request.Header.Set("Content-Type", "application/yaml")
+	answer, err := c.http.Do(request)
 	if err != nil {
 		return "", err
 	}
 	body, err := io.ReadAll(answer.Body)
 	err = errors.Join(err, answer.Body.Close())
-	if err == nil && answer.StatusCode != http.StatusOK {
+	if err == nil && answer.StatusCode >= http.StatusMultipleChoices {
 		err = fmt.Errorf("%s answers %s", path, answer.Status)
 	}
 	return string(body), err

@@ -54,6 +54,7 @@ func commands() map[string]command {
 		"spawn":     {run: spawnInCage, fewest: 2, most: 1000},
 		"gated":     {run: gated, fewest: 3, most: 1000},
 		"forward":   {run: forward},
+		"volumes":   {run: provisionVolumes, fewest: 1, most: 1},
 		"probe-dns": {run: probeDNS, fewest: 2, most: 2},
 	}
 }

@@ -96,9 +96,7 @@ func (c *cluster) nodeComponents() []component {
 			"--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0",
 		}},
 		{name: "coredns", program: at.program(node, "coredns"), arguments: []string{"-conf", at.in("node", "Corefile")}},
-		{name: "volumes", program: at.program(node, "volumes"), arguments: []string{
-			"--kubeconfig=" + at.in("kubeconfigs", "volumes"), "--folder=" + at.in("volumes"), "--node=" + nodeName,
-		}},
+		{name: "volumes", program: toolInCage, arguments: []string{"volumes", at.folder}},
 	}
 }
 

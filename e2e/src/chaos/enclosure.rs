@@ -79,7 +79,7 @@ fn check_rights() -> anyhow::Result<()> {
     for (program, package) in PROGRAMS {
         anyhow::ensure!(
             is_there(program),
-            "{program} is missing: install the Debian package {package} (e2e/prepare does it for root)"
+            "{program} is missing: install the Debian package {package} (e2e/scripts/prepare does it for root)"
         );
     }
     let status = std::fs::read_to_string("/proc/self/status").context("read the rights of this process")?;

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     fn findings(text: &str, executable: bool) -> Vec<String> {
-        let mut file = TrackedFile::new("e2e/prepare", text);
+        let mut file = TrackedFile::new("e2e/scripts/prepare", text);
         file.executable = executable;
         check(&[file]).into_iter().map(|finding| finding.text).collect()
     }

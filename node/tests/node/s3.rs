@@ -7,8 +7,8 @@ use tempfile::TempDir;
 use crate::process::Process;
 use crate::wait::eventually;
 
-/// The script that builds the server once, and says where it is.
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/s3-server");
+/// The script that installs the server and, given arguments, runs it.
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/s3-server");
 const ACCESS: &str = "confman-test";
 const SECRET: &str = "not-much-of-a-secret";
 
@@ -22,23 +22,17 @@ pub(crate) struct S3Server {
 impl S3Server {
     /// With an empty bucket `backups`.
     pub(crate) async fn start() -> Self {
-        let built = Command::new(SCRIPT)
-            .stderr(Stdio::inherit())
-            .output()
-            .expect("the script runs");
-        assert!(built.status.success(), "the server can be built");
-        let program = String::from_utf8(built.stdout).expect("a path");
+        let installed = Command::new(SCRIPT).status().expect("the script runs");
+        assert!(installed.success(), "the server can be installed");
         let folder = tempfile::tempdir().expect("a temporary folder");
         // Every folder is a bucket.
         std::fs::create_dir_all(folder.path().join("buckets/backups")).expect("the folder can be made");
         let port = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
         let address = port.local_addr().expect("an address").to_string();
         drop(port);
-        let mut command = Command::new(program.trim());
+        let mut command = Command::new(SCRIPT);
         command
-            .args([
-                "--port", &address, "--access", ACCESS, "--secret", SECRET, "posix", "--nometa",
-            ])
+            .args([&address, ACCESS, SECRET])
             .arg(folder.path().join("buckets"))
             .stdout(Stdio::null());
         let process = Process::start(command, &folder.path().join("log"));
