@@ -79,10 +79,8 @@ power-cuts: build ## Cut the power of one node and of all, again and again, and 
 	@$(STEP) "power cuts" $(BINARIES)/chaos --kinds power-cut-of-all,power-cut-of-leader --rounds "$$((($(or $(CUTS),100) + 1) / 2))" $(if $(SEED),--seed $(SEED))
 
 .PHONY: mistakes
-mistakes: build ## Plant mistakes in the nodes, one after the other, and see that chaos notices each (MISTAKE=, as root; builds a second program)
-	@$(STEP) "nodes that make mistakes" cargo build --workspace --locked --bin confman-node --features confman-node/planted-mistakes
-	@cp $(BINARIES)/confman-node $(BINARIES)/confman-node-mistaken
-	@$(STEP) "planted mistakes" $(BINARIES)/chaos $(if $(MISTAKE),--mistake $(MISTAKE),--mistakes) $(if $(SEED),--seed $(SEED))
+mistakes: prepare ## Apply each patch of e2e/mutations to a copy and require that the named tests fail (MISTAKE= SEED=; chaos needs root)
+	@e2e/scripts/mutations run $(MISTAKE)
 
 .PHONY: failover
 failover: build ## Measure how long nothing can be written when the leader dies, and when it hands over (TIMES=50 of each, as root)
@@ -119,7 +117,6 @@ fuzz: prepare ## Feed everything that a node parses with what a fuzzer makes up 
 verify: prepare ## Check format, lints, docs, dependencies, tidiness and generated files; writes nothing
 	@$(STEP) "format" cargo fmt --all --check
 	@$(STEP) "lints" cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
-	@$(STEP) "lints of planted mistakes" cargo clippy --workspace --features confman-sim/planted-mistakes --test core --test sim --locked --quiet -- -D warnings
 	@for crate in core api crds; do $(STEP) "confman-$$crate alone" cargo check --package confman-$$crate --locked --quiet; done
 	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
 	@$(STEP) "bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources

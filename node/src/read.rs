@@ -5,7 +5,6 @@ use std::time::Duration;
 use confman_api::limits;
 use confman_api::reading::Consistency;
 use confman_store::StateReader;
-use confman_store::planted::{Mistake, is_planted};
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{Instant as _, ReadPolicy};
 use tokio::sync::{mpsc, oneshot};
@@ -213,10 +212,6 @@ impl Reader {
 
 /// The leader's own read index, which a round of heartbeats confirms.
 async fn own_read_index(raft: &Raft) -> Option<u64> {
-    if is_planted(Mistake::LeaderReadsAlone) {
-        let metrics = raft.metrics();
-        return metrics.borrow_watched().last_applied.map(|applied| applied.index);
-    }
     let linearizer = timeout(READ_INDEX_TIMEOUT, raft.get_read_linearizer(ReadPolicy::ReadIndex));
     let linearizer = linearizer.await.ok()?.ok()?;
     Some(linearizer.read_log_id().index())

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
-use crate::planted::{Mistake, is_planted};
 use crate::principal::Principal;
 
 /// One thing that a change of governance loosens.
@@ -64,7 +63,6 @@ impl Loosening {
     pub(crate) fn attribute(loosened: Vec<Self>, asked_before: &[Self], author: &BTreeSet<Principal>) -> Vec<Self> {
         let written_by = |each: &Self| match asked_before.iter().find(|before| before.what == each.what) {
             None => author.clone(),
-            Some(_) if is_planted(Mistake::WritersForgotten) => author.clone(),
             Some(before) if before.text == each.text => before.written_by.clone(),
             Some(before) => &before.written_by | author,
         };

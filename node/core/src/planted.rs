@@ -1,8 +1,4 @@
-//! Mistakes that a test can plant in the rules, one at a time, to see that it would be noticed. Without the feature
-//! `planted-mistakes` there are none, and nothing can plant one.
-
-#[cfg(feature = "planted-mistakes")]
-use std::cell::Cell;
+//! Deprecated names of mutations, kept for programs that import them. The mutations are patches in `e2e/mutations`.
 
 /// One mistake in one rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,27 +120,4 @@ impl Mistake {
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|mistake| mistake.name() == name)
     }
-}
-
-#[cfg(feature = "planted-mistakes")]
-thread_local! {
-    static PLANTED: Cell<Option<Mistake>> = const { Cell::new(None) };
-}
-
-/// Plants `mistake`, and no other, for this thread; none takes it away again.
-#[cfg(feature = "planted-mistakes")]
-pub fn plant(mistake: Option<Mistake>) {
-    PLANTED.set(mistake);
-}
-
-/// True if `mistake` is planted.
-#[cfg(feature = "planted-mistakes")]
-pub(crate) fn is_planted(mistake: Mistake) -> bool {
-    PLANTED.get() == Some(mistake)
-}
-
-/// Never true: the rules are as they should be.
-#[cfg(not(feature = "planted-mistakes"))]
-pub(crate) const fn is_planted(_: Mistake) -> bool {
-    false
 }

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use crate::access::Action;
 use crate::identity::Identity;
 use crate::namespace::{ConfigNamespace, each, effective_workflow, may};
-use crate::planted::{Mistake, is_planted};
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::publish_request::{Operation, PublishRequest, RequestState, Step, Subject};
 
@@ -54,8 +53,7 @@ pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], ide
     match request.subject {
         Subject::Key(_) => {
             let now = required_approvals(lineage, identity, &request.requested_by);
-            let by_one = is_planted(Mistake::DeletionByOne) && request.operation() == Operation::Delete;
-            let required = if by_one { 1 } else { request.required_approvals.max(now) };
+            let required = request.required_approvals.max(now);
             Approvals {
                 approvers,
                 persons,
@@ -111,7 +109,7 @@ pub fn waits_for(
     let actor = identity.canonical_actor(login);
     match request.state {
         RequestState::PendingReview => {
-            counts_as_human(identity, &login.principal)
+            identity.is_human(&login.principal)
                 && contributed_as(request, identity, &login.principal).is_none()
                 && !has_approved(request, lineage, identity, &actor.principal)
                 && told_from_the_others(request, identity, &login.principal).is_ok()
@@ -146,20 +144,12 @@ pub(crate) fn may_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespac
 
 /// Everyone who may not approve `request`.
 fn contributors(request: &PublishRequest) -> impl Iterator<Item = &Principal> {
-    let only_the_requester = is_planted(Mistake::ContributorMayApprove);
-    let all = request.contributors.iter();
-    all.filter(move |contributor| !only_the_requester || **contributor == request.requested_by)
+    request.contributors.iter()
 }
 
 /// The same people under the names of now.
 fn persons(request: &PublishRequest, identity: &Identity) -> BTreeSet<Principal> {
     contributors(request).map(|login| identity.canonical(login)).collect()
-}
-
-/// True if `login` is one of a person.
-pub(crate) fn counts_as_human(identity: &Identity, login: &Principal) -> bool {
-    let as_if = is_planted(Mistake::ServiceAccountCounts) && login.kind == PrincipalKind::ServiceAccount;
-    identity.is_human(login) || as_if
 }
 
 /// The name under which `login` had a hand in `request`, if so. The login counts as well as the person, so that an alias
@@ -187,9 +177,7 @@ pub(crate) fn told_from_the_others(
 /// Who took a step, by what is known now of the login and of the person that it was known for then: one, or else two of
 /// whom neither is to be taken for another.
 pub(crate) fn persons_of(identity: &Identity, step: &Step) -> BTreeSet<Principal> {
-    let login_is_forgotten = is_planted(Mistake::LoginForgotten);
-    let names = step.names().filter(|name| !login_is_forgotten || **name == step.actor);
-    names.map(|name| identity.canonical(name)).collect()
+    step.names().map(|name| identity.canonical(name)).collect()
 }
 
 /// Whose approvals count by what holds now, in order: one who has lost the right since, who turned out to be someone who
@@ -202,7 +190,7 @@ fn counted(
 ) -> (Vec<Principal>, BTreeSet<Principal>) {
     let contributors = persons(request, identity);
     let counts = |approval: &Step, person: &Principal, others: &BTreeSet<Principal>| {
-        counts_as_human(identity, person)
+        identity.is_human(person)
             && !contributors.contains(person)
             && is_told_apart(request, identity, others, person)
             && has_right(&actor_of(approval, person))
@@ -214,7 +202,7 @@ fn counted(
         if !persons.iter().all(|person| counts(approval, person, &seen)) {
             continue;
         }
-        if seen.is_disjoint(&persons) || is_planted(Mistake::ApproveTwiceCountsTwice) {
+        if seen.is_disjoint(&persons) {
             approvers.push(identity.canonical(&approval.actor));
         }
         seen.extend(persons);

@@ -1,7 +1,6 @@
 //! Mistakes that a test can plant in what the simulation stands in for, one at a time: storage, reads, identity. Those in the
-//! rules themselves are in `confman_core::planted`. Without the feature `planted-mistakes` there are none.
+//! rules themselves are patches in `e2e/mutations`.
 
-#[cfg(feature = "planted-mistakes")]
 use std::cell::Cell;
 
 /// One mistake.
@@ -74,25 +73,16 @@ impl Mistake {
     }
 }
 
-#[cfg(feature = "planted-mistakes")]
 thread_local! {
     static PLANTED: Cell<Option<Mistake>> = const { Cell::new(None) };
 }
 
 /// Plants `mistake`, and no other, for this thread; none takes it away again.
-#[cfg(feature = "planted-mistakes")]
 pub fn plant(mistake: Option<Mistake>) {
     PLANTED.set(mistake);
 }
 
 /// True if `mistake` is planted.
-#[cfg(feature = "planted-mistakes")]
 pub(crate) fn is_planted(mistake: Mistake) -> bool {
     PLANTED.get() == Some(mistake)
-}
-
-/// Never true.
-#[cfg(not(feature = "planted-mistakes"))]
-pub(crate) const fn is_planted(_: Mistake) -> bool {
-    false
 }

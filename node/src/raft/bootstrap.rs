@@ -16,7 +16,6 @@ use confman_core::ids::ClusterId;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, InitialiseCluster};
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
-use confman_store::planted::{Mistake, is_planted};
 use confman_store::types::NodeId;
 use confman_store::{IdentityFile, Member, StateReader};
 use openraft::async_runtime::WatchReceiver as _;
@@ -379,7 +378,6 @@ pub fn propose_problem(error: &ProposeError) -> Problem {
         ProposeError::Overloaded => ProblemType::Overloaded,
         ProposeError::StorageFull => ProblemType::StorageFull,
         ProposeError::Unauthorized(_) => ProblemType::Unauthorized,
-        ProposeError::OutcomeUnknown(_) if is_planted(Mistake::UnknownCalledRefused) => ProblemType::NoLeader,
         ProposeError::OutcomeUnknown(_) => ProblemType::OutcomeUnknown,
     };
     Problem::new(kind, error.to_string())

@@ -8,7 +8,6 @@ use confman_api::watch::ClosedReason;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
 use confman_core::principal::Principal;
-use confman_store::planted::{Mistake, is_planted};
 use confman_store::{AuditPosition, ReadError, StateReader};
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
@@ -187,8 +186,7 @@ impl Feed {
                 Err(_) => return Ok(()),
             };
             let head = page.next.unwrap_or(target);
-            let skipped = usize::from(page.items.len() > 1 && is_planted(Mistake::WatchSkipsChanges));
-            let woken = self.shared.table.lock().publish(&page.items[skipped..], head);
+            let woken = self.shared.table.lock().publish(&page.items, head);
             wake(woken);
             if page.next.is_none() {
                 return Ok(());

@@ -1,7 +1,6 @@
-//! Mistakes that a test can plant in a whole node, one at a time, to see that `make mistakes` would notice them. Those in the
-//! rules are in `confman_core::planted`. Without the feature `planted-mistakes` there are none, and nothing can plant one.
+//! Deprecated names of mutations, kept for programs that import them. The mutations are patches in `e2e/mutations`.
 
-/// One mistake. A process has the one that `CONFMAN_MISTAKE` names.
+/// One mistake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mistake {
     /// Log entries and votes are acknowledged before they are on the disk.
@@ -29,17 +28,7 @@ impl Mistake {
     }
 }
 
-/// True if `mistake` is planted in this process.
-#[cfg(feature = "planted-mistakes")]
-pub fn is_planted(mistake: Mistake) -> bool {
-    use std::sync::LazyLock;
-    static PLANTED: LazyLock<Option<String>> = LazyLock::new(|| std::env::var("CONFMAN_MISTAKE").ok());
-
-    PLANTED.as_deref() == Some(mistake.name())
-}
-
 /// Never true.
-#[cfg(not(feature = "planted-mistakes"))]
 pub const fn is_planted(_: Mistake) -> bool {
     false
 }

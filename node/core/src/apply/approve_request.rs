@@ -2,7 +2,6 @@
 
 use crate::audit::AuditAction;
 use crate::outcome::Outcome;
-use crate::planted::{Mistake, is_planted};
 use crate::proposal::ReviewRequest;
 use crate::publish_request::{Decision, RequestState, StepKind};
 use crate::state::{Change, StateView};
@@ -17,7 +16,7 @@ use super::review::Review;
 pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> Step<Accepted, V> {
     let review = Review::of(context, command, Decision::Approve)?;
     review.check_digest()?;
-    if review.repeats_an_approval() && !is_planted(Mistake::ApproveTwiceCountsTwice) {
+    if review.repeats_an_approval() {
         return Ok(Accepted::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_approver()?;

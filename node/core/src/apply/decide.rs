@@ -3,7 +3,6 @@
 use crate::audit::AuditAction;
 use crate::namespace::{each, effective_workflow};
 use crate::outcome::Outcome;
-use crate::planted::{Mistake, is_planted};
 use crate::publish_request::{PublishRequest, RequestState, StepKind, Subject};
 use crate::reviewers::{Approvals, approvals};
 use crate::state::{Change, StateView};
@@ -31,11 +30,7 @@ pub(super) fn decide<V: StateView>(
     let approvals = approvals(request, lineage, &context.cluster()?.identity);
     request.required_approvals = approvals.required;
     let waits_for_publisher = match request.subject {
-        Subject::Key(_) if is_planted(Mistake::ManualIgnored) => false,
-        Subject::Key(_) => {
-            let waited = request.waits_for_publisher && !is_planted(Mistake::ManualForgotten);
-            waited || effective_workflow(each(lineage)).waits_for_publisher()
-        }
+        Subject::Key(_) => request.waits_for_publisher || effective_workflow(each(lineage)).waits_for_publisher(),
         Subject::Governance(_) => false,
     };
     Ok(Decided {
@@ -46,9 +41,6 @@ pub(super) fn decide<V: StateView>(
 
 /// Why the request does not fit any more; none while its base is what it was.
 pub(super) fn check_base<V: StateView>(context: &Context<'_, V>, request: &PublishRequest) -> Step<Option<String>, V> {
-    if is_planted(Mistake::BaseVersionUnchecked) {
-        return Ok(None);
-    }
     let base = request.base_version;
     match &request.subject {
         Subject::Key(spec) => {

@@ -4,7 +4,6 @@ use crate::audit::AuditAction;
 use crate::digest::{Digest, governance_digest};
 use crate::namespace::{Claim, ConfigNamespace};
 use crate::outcome::Rejection;
-use crate::planted::{Mistake, is_planted};
 use crate::principal::Principal;
 use crate::proposal::DeclareNamespace;
 use crate::stamp::stamp_digest;
@@ -143,7 +142,6 @@ fn check_follows(present: &ConfigNamespace, command: &DeclareNamespace) -> Resul
     let claim = present.claim.as_ref();
     let object_is_new = claim.is_none_or(|claim| claim.uid != command.claim.uid);
     let is_later = governing::is_later(statement.time, present);
-    let is_later = is_later || (in_force.is_none() && is_planted(Mistake::OldStampCounts));
     if object_is_new && statement.previous.is_none() && is_later {
         return Ok(());
     }

@@ -2,7 +2,6 @@
 
 use crate::access::Action;
 use crate::outcome::Rejection;
-use crate::planted::{Mistake, is_planted};
 use crate::proposal::DeleteEntry;
 use crate::state::StateView;
 
@@ -18,9 +17,7 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
     let lineage = context.existing_lineage(&command.namespace)?;
     check_may(&caller.actor, Action::Publish, &lineage, &command.namespace)?;
     check_channel(&lineage, &caller, true)?;
-    if !is_planted(Mistake::DeletionUnreviewed) {
-        check_no_approval_needed(&lineage, &command.namespace)?;
-    }
+    check_no_approval_needed(&lineage, &command.namespace)?;
     let live = context.live(&command.namespace, &command.key)?;
     check_expected(command.expected, live_digest(live.as_ref()))?;
     let live = live.ok_or_else(|| Rejection::KeyNotFound {

@@ -6,7 +6,6 @@ use crate::digest::Digest;
 use crate::entry::{ConfigEntry, EntryMeta};
 use crate::namespace::{each, inherited};
 use crate::outcome::{Outcome, Rejection};
-use crate::planted::{Mistake, is_planted};
 use crate::proposal::DescribeEntry;
 use crate::publish_request::GovernanceChange;
 use crate::state::StateView;
@@ -34,7 +33,7 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEn
     }
     enact::check_pins(context, &entry, &command.meta)?;
     let mut journal = Journal::new(context);
-    if loosens(context, &entry, &command.meta)? && !is_planted(Mistake::LoosenedByDescription) {
+    if loosens(context, &entry, &command.meta)? {
         let change = GovernanceChange::Entry {
             key: command.key.clone(),
             meta: command.meta.clone(),

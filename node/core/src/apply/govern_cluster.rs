@@ -7,7 +7,6 @@ use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::{ConfigNamespace, NamespaceSettings};
 use crate::outcome::{Outcome, Rejection};
-use crate::planted::{Mistake, is_planted};
 use crate::proposal::GovernCluster;
 use crate::publish_request::{ClusterChange, GovernanceChange};
 use crate::stamp::stamp_digest;
@@ -106,7 +105,7 @@ fn says_again(
 ) -> bool {
     let admins = wanted.root_admins != before.root_admins && !governing::is_later(time, root);
     let identity = wanted.identity != before.identity && cluster.identity_set_at.is_some_and(|set_at| time <= set_at);
-    (admins || identity) && !is_planted(Mistake::OldStampCounts)
+    admins || identity
 }
 
 /// The settings of `/` with the admins of `wanted`.

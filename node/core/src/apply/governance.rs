@@ -14,7 +14,6 @@ use crate::namespace::{
     effective_workflow, may,
 };
 use crate::outcome::Rejection;
-use crate::planted::{Mistake, is_planted};
 use crate::principal::{Actor, Principal};
 use crate::schema::MAX_SCHEMA_BYTES;
 use crate::state::StateView;
@@ -185,7 +184,7 @@ pub(super) fn check_workflow_fits<V: StateView>(
 }
 
 fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Rejection> {
-    let Some(own) = workflow.filter(|_| !is_planted(Mistake::ChildLoosensParent)) else {
+    let Some(own) = workflow else {
         return Ok(());
     };
     for ancestor in each(ancestors) {
@@ -226,9 +225,6 @@ fn below_floor(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection 
 /// Everything by which a change of `old` to `new` loosens governance. `ancestors` are those of the namespace.
 pub(super) fn loosens(old: &ConfigNamespace, new: &Governance, ancestors: &Lineage) -> Vec<Loosening> {
     let before = &old.settings.governance;
-    if is_planted(Mistake::LooseningUnnoticed) {
-        return Vec::new();
-    }
     let mut renewed = old.clone();
     renewed.settings.governance.workflow = new.workflow;
     renewed.settings.governance.history_retention = new.history_retention;

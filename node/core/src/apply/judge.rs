@@ -3,7 +3,6 @@
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{each, schema_lineage};
 use crate::outcome::Rejection;
-use crate::planted::{Mistake, is_planted};
 use crate::schema::KeyRules;
 use crate::state::StateView;
 use crate::value::{ConfigValue, ValueType};
@@ -25,9 +24,6 @@ pub(super) fn rules<V: StateView>(
     judged: &Judged<'_>,
     verdict: Option<&Verdict>,
 ) -> Step<KeyRules, V> {
-    if is_planted(Mistake::VerdictIgnored) {
-        return Ok(KeyRules::default());
-    }
     let holding = || schema_lineage(each(judged.lineage));
     let Some(verdict) = verdict else {
         return if holding().next().is_none() {
@@ -57,7 +53,7 @@ pub(super) fn check<V: StateView>(
 ) -> Step<KeyRules, V> {
     let rules = rules(context, judged, verdict)?;
     let violations = verdict.map_or(&[][..], |verdict| verdict.violations.as_slice());
-    if violations.is_empty() || is_planted(Mistake::VerdictIgnored) {
+    if violations.is_empty() {
         return Ok(rules);
     }
     Err(Rejection::ValidationFailed {

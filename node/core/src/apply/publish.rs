@@ -5,7 +5,6 @@ use crate::entry::{ConfigEntry, EntryMeta, Version, VersionHead};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::{HistoryRetention, each, effective_retention, inherited};
 use crate::outcome::Rejection;
-use crate::planted::{Mistake, is_planted};
 use crate::principal::Principal;
 use crate::state::{Change, StateView};
 use crate::value::ConfigValue;
@@ -144,7 +143,7 @@ pub(super) fn check_not_final<V: StateView>(
     for ancestor in inherited(each(lineage)).skip(1) {
         let entry = context.described_entry(&ancestor.path, key)?;
         let is_kept = entry.is_some_and(|entry| entry.meta.is_final && entry.live.is_some());
-        if is_kept && !is_planted(Mistake::FinalIgnored) {
+        if is_kept {
             Err(Rejection::FinalKey {
                 key: key.clone(),
                 ancestor: ancestor.path.clone(),

@@ -8,18 +8,15 @@ use crate::digest::Digest;
 use crate::identity::Identity;
 use crate::namespace::{Channel, ConfigNamespace};
 use crate::outcome::Rejection;
-use crate::planted::{Mistake, is_planted};
 use crate::principal::Principal;
 use crate::proposal::{AuthenticatedReview, Review as Given, ReviewRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState, Step as RequestStep, StepKind, Subject};
-use crate::reviewers::{
-    contributed_as, counts_as_human, has_approved, may_review, persons_of, review_action, told_from_the_others,
-};
+use crate::reviewers::{contributed_as, has_approved, may_review, persons_of, review_action, told_from_the_others};
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
 
 use super::caller::{Caller, check_channel, is_managed_from};
-use super::context::{Context, Step, Stop, bound, check_length, granting_groups, invalid_stamp};
+use super::context::{Context, Step, bound, check_length, granting_groups, invalid_stamp};
 use super::opening::same_digest;
 
 /// One review of one request, verified to be about it.
@@ -66,10 +63,7 @@ impl<'a> Review<'a> {
         decision: Decision,
     ) -> Step<Self, V> {
         let identity = &context.cluster()?.identity;
-        let mut request = context.request(&command.request_id)?;
-        if is_planted(Mistake::HandsGoneWithDraft) && lost_its_draft(context, &request)? {
-            request.contributors = [request.requested_by.clone()].into();
-        }
+        let request = context.request(&command.request_id)?;
         let (reviewer, digest, comment) = match &command.review {
             Given::Stamped(signed) => {
                 verify_review(context, signed, &request, decision)?;
@@ -159,15 +153,6 @@ impl<'a> Review<'a> {
     }
 }
 
-/// True if the draft that was asked for is there no more; only a planted mistake asks.
-fn lost_its_draft<V: StateView>(context: &Context<'_, V>, request: &PublishRequest) -> Step<bool, V> {
-    let Some(spec) = request.spec().filter(|spec| spec.draft.is_some()) else {
-        return Ok(false);
-    };
-    let draft = context.view.draft(&request.namespace, &spec.key).map_err(Stop::Fault)?;
-    Ok(draft.is_none())
-}
-
 /// Verifies that `signed` holds, is about `request`, and says `decision`.
 pub(super) fn verify_review<V: StateView>(
     context: &Context<'_, V>,
@@ -198,7 +183,6 @@ pub(super) fn verify_review<V: StateView>(
 fn request_is_open(review: &Review<'_>) -> Result<(), Rejection> {
     match review.request.state {
         RequestState::PendingReview | RequestState::Approved => Ok(()),
-        RequestState::Rejected if is_planted(Mistake::RejectedRequestApprovedLater) => Ok(()),
         state @ (RequestState::Published
         | RequestState::Rejected
         | RequestState::Withdrawn
@@ -207,7 +191,7 @@ fn request_is_open(review: &Review<'_>) -> Result<(), Rejection> {
 }
 
 fn reviewer_is_human(review: &Review<'_>) -> Result<(), Rejection> {
-    if counts_as_human(review.identity, &review.reviewer.login) {
+    if review.identity.is_human(&review.reviewer.login) {
         return Ok(());
     }
     Err(Rejection::NotHuman {
@@ -238,9 +222,6 @@ fn reviewer_can_be_told_from_the_others(review: &Review<'_>) -> Result<(), Rejec
 }
 
 fn digest_is_the_requests(review: &Review<'_>) -> Result<(), Rejection> {
-    if is_planted(Mistake::DigestUnchecked) {
-        return Ok(());
-    }
     same_digest(review.request.digest, review.digest)
 }
 

@@ -8,7 +8,6 @@ use crate::audit::AuditAction;
 use crate::entry::{Version, VersionHead};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{each, effective_workflow};
-use crate::planted::{Mistake, is_planted};
 use crate::proposal::RollBackEntry;
 use crate::publish_request::{Operation, RequestSpec};
 use crate::state::StateView;
@@ -30,7 +29,7 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     check_names_no_namespace(context, &command.namespace, &command.key)?;
     let at_once = effective_workflow(each(&lineage)).rolls_back_at_once();
     check_channel(&lineage, &caller, at_once || is_managed_from(&lineage, &caller))?;
-    if !at_once && !is_planted(Mistake::RollbackSkipsApproval) {
+    if !at_once {
         return open(
             context,
             Opening {

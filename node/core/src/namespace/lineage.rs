@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use super::{Channels, ConfigNamespace, HistoryRetention, Workflow};
 use crate::access::{Action, Role, allows};
-use crate::planted::{Mistake, is_planted};
 use crate::principal::Actor;
 
 /// The namespaces of a lineage.
@@ -38,13 +37,7 @@ pub fn effective_workflow<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamesp
     lineage
         .into_iter()
         .filter_map(ConfigNamespace::own_workflow)
-        .reduce(|below, above| {
-            if is_planted(Mistake::ChildLoosensParent) {
-                below
-            } else {
-                below.stricter(above)
-            }
-        })
+        .reduce(Workflow::stricter)
         .unwrap_or(Workflow::REVIEWED)
 }
 

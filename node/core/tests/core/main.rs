@@ -13,8 +13,6 @@ mod history;
 mod invariants;
 mod judge;
 mod limits;
-#[cfg(feature = "planted-mistakes")]
-mod mistakes;
 mod model;
 mod names;
 mod outbox;

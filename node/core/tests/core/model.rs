@@ -270,13 +270,6 @@ fn depth() -> usize {
     given.map_or(DEPTH, |text| text.parse().expect("CONFMAN_MODEL_DEPTH is a number"))
 }
 
-/// True if a version comes about that should not be there.
-#[cfg(feature = "planted-mistakes")]
-pub(crate) fn notices() -> bool {
-    let mut ways = [None, Some(PublishMode::Manual)].into_iter();
-    ways.any(|publish| !Workflows { publish }.explore(4).wrong.is_empty())
-}
-
 fn check(publish: Option<PublishMode>) {
     let explored = Workflows { publish }.explore(depth());
     eprintln!("{explored:?}");

@@ -1,10 +1,7 @@
 //! Simulated clusters: many seeds, the same run twice, scenes that others have played badly, and planted mistakes.
 
-#[cfg(feature = "planted-mistakes")]
 mod mistakes;
-#[cfg(not(feature = "planted-mistakes"))]
 mod scenes;
-#[cfg(not(feature = "planted-mistakes"))]
 mod seeds;
 
 use std::time::Duration;

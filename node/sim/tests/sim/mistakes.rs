@@ -1,6 +1,5 @@
 //! Plants one mistake after the other: invariants are worth something only if they notice.
 
-use confman_core::planted::{Mistake as RulesMistake, plant as plant_rules};
 use confman_sim::planted::{Mistake, plant};
 use confman_sim::run::Report;
 
@@ -25,12 +24,6 @@ const NOTICED: [(Mistake, &str); 12] = [
     (Mistake::ReadIndexUsedAgain, "reads-are-fresh"),
 ];
 
-/// The same of mistakes in the rules.
-const NOTICED_IN_RULES: [(RulesMistake, &str); 2] = [
-    (RulesMistake::DigestUnchecked, "published-was-approved"),
-    (RulesMistake::ApproveTwiceCountsTwice, "approvals-count-once"),
-];
-
 fn notices(report: &Report, invariant: &str) -> bool {
     report.violations.iter().any(|found| found.invariant == invariant)
 }
@@ -52,7 +45,8 @@ fn first_seed(name: &str, invariant: &str) -> Option<u64> {
 }
 
 #[test]
-fn every_planted_mistake_is_noticed_by_name() {
+#[ignore = "up to 300 seeds for each mistake"]
+fn long_every_planted_mistake_is_noticed_by_name() {
     let only = std::env::var("MISTAKE").ok();
     let mut missed = Vec::new();
     for (mistake, invariant) in NOTICED {
@@ -69,17 +63,4 @@ fn every_planted_mistake_is_noticed_by_name() {
     }
     assert_eq!(missed, Vec::<&str>::new());
     assert_eq!(NOTICED.map(|(mistake, _)| mistake), Mistake::ALL);
-}
-
-#[test]
-fn mistakes_in_the_rules_are_noticed_by_name() {
-    let mut missed = Vec::new();
-    for (mistake, invariant) in NOTICED_IN_RULES {
-        plant_rules(Some(mistake));
-        if first_seed(mistake.name(), invariant).is_none() {
-            missed.push(mistake.name());
-        }
-        plant_rules(None);
-    }
-    assert_eq!(missed, Vec::<&str>::new());
 }

@@ -18,7 +18,6 @@ use super::database::{log_family, meta_family};
 use super::floor::{Floor, FloorFile};
 use super::tail::Tail;
 use crate::fault::{FaultHandle, StorageFault};
-use crate::planted::{Mistake, is_planted};
 use crate::stats::Counters;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 use crate::{codec, crash_point, keys};
@@ -228,7 +227,7 @@ impl Flusher {
         self.fault.check()?;
         self.note_committed(group);
         let mut options = WriteOptions::default();
-        options.set_sync(group.sync && !is_planted(Mistake::AcknowledgedBeforeSync));
+        options.set_sync(group.sync);
         crash_point::reach("log-before-write");
         let written = self.counters.writing(|| match (group.batch.is_empty(), group.sync) {
             (false, _) => self.database.write_opt(std::mem::take(&mut group.batch), &options),

@@ -19,7 +19,6 @@ use super::replica_hash::RowHash;
 use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InlineLiveRow, LiveRow, NonceUse, Record, Revision};
 use crate::crash_point;
 use crate::keys::{self, Family};
-use crate::planted::{Mistake, is_planted};
 use crate::view::rows::{Rows, View, below};
 
 /// The state as published, with the changes of this chunk on top.
@@ -305,9 +304,7 @@ impl View<Overlay> {
         if let Some(head) = self.0.audit_head.take() {
             self.put(keys::AUDIT_HEAD.to_vec(), &head);
         }
-        if !is_planted(Mistake::AppliedOutsideTheBatch) {
-            self.put(keys::APPLIED.to_vec(), &applied);
-        }
+        self.put(keys::APPLIED.to_vec(), &applied);
         let Overlay {
             base,
             namespaces,
