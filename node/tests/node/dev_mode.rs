@@ -82,12 +82,12 @@ async fn dev_mode_takes_a_value_shows_it_and_leaves_nothing_behind() {
     assert!(!welcome.folder.exists(), "the temporary folder is gone");
 }
 
-/// The block of shell commands in the README that `confman-node dev` prints too.
+/// The block of shell commands in the quick start that `confman-node dev` prints too.
 fn tour() -> String {
-    let readme = include_str!("../../../README.md");
+    let readme = include_str!("../../../docs/quickstart.md");
     let printed = include_str!("../../src/dev/people.txt").trim_end();
     let block = readme.split("```sh\n").find(|block| block.starts_with(printed));
-    let block = block.expect("the README has the commands that dev prints, to the letter");
+    let block = block.expect("the quick start has the commands that dev prints, to the letter");
     block.split("```").next().expect("a block ends").to_owned()
 }
 
