@@ -3467,7 +3467,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.1.0
+          image: localhost/confman-operator:0.2.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -3545,7 +3545,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.1.0
+          image: localhost/confman-operator:0.2.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:

@@ -4,7 +4,7 @@ kind: Plugin
 metadata:
   name: confman
 spec:
-  version: v0.1.0
+  version: v0.2.0
   homepage: https://confman.io
   shortDescription: Review and publish governed configuration
   description: |
@@ -13,16 +13,16 @@ spec:
   platforms:
     - selector:
         matchLabels: { os: linux, arch: amd64 }
-      uri: https://confman.io/releases/v0.1.0/kubectl-confman-linux-amd64.tar.gz
+      uri: https://confman.io/releases/v0.2.0/kubectl-confman-linux-amd64.tar.gz
       sha256: "0000000000000000000000000000000000000000000000000000000000000000"
       bin: kubectl-confman
     - selector:
         matchLabels: { os: linux, arch: arm64 }
-      uri: https://confman.io/releases/v0.1.0/kubectl-confman-linux-arm64.tar.gz
+      uri: https://confman.io/releases/v0.2.0/kubectl-confman-linux-arm64.tar.gz
       sha256: "0000000000000000000000000000000000000000000000000000000000000000"
       bin: kubectl-confman
     - selector:
         matchLabels: { os: darwin, arch: arm64 }
-      uri: https://confman.io/releases/v0.1.0/kubectl-confman-darwin-arm64.tar.gz
+      uri: https://confman.io/releases/v0.2.0/kubectl-confman-darwin-arm64.tar.gz
       sha256: "0000000000000000000000000000000000000000000000000000000000000000"
       bin: kubectl-confman
