@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 use crate::codec::{self, CodecError};
 use crate::log_store::LogStore;
+use crate::model::{Entry, LogId};
 use crate::snapshot::{SnapshotDir, SnapshotError, build};
-use crate::state_machine::StateShared;
-use crate::types::{Entry, LogId};
+use crate::state::StateShared;
 
 /// Most bytes of one entry in a file: more than any proposal has.
 const MAX_ENTRY_BYTES: u32 = 64 << 20;

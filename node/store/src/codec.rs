@@ -250,7 +250,7 @@ fn decode_body<R: Record>(body: impl Buf) -> Result<R, CodecError> {
 }
 
 /// Checks everything but the body.
-pub(crate) fn check_envelope(expected: Kind, bytes: &[u8]) -> Result<(), CodecError> {
+fn check_envelope(expected: Kind, bytes: &[u8]) -> Result<(), CodecError> {
     let [format, kind_low, kind_high, version_low, version_high, crc @ ..] = bytes else {
         return Err(CodecError::Truncated { actual: bytes.len() });
     };
@@ -281,7 +281,7 @@ fn checksum(bytes: &[u8]) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::Vote;
+    use crate::model::Vote;
 
     fn vote() -> Vec<u8> {
         encode(&Vote::new_committed(7, 9))

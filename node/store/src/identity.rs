@@ -10,21 +10,11 @@ use parking_lot::Mutex;
 
 use crate::codec::{self, CodecError};
 use crate::durable;
+use crate::model::Identity;
 
 const FILE: &str = "identity";
 /// Name of the file that is locked.
 pub(crate) const LOCK: &str = "LOCK";
-
-/// Identity of a node. The pod's name is an address, never an identity: it survives a lost volume, this does not.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Identity {
-    /// Random, 1 to 2^53 − 1, so that JSON numbers carry it exactly.
-    pub node_id: u64,
-    /// How often the folder was opened.
-    pub incarnation: u64,
-    /// The cluster this node belongs to, once known.
-    pub cluster_id: Option<ClusterId>,
-}
 
 /// Why the identity could not be read or written.
 #[derive(Debug, thiserror::Error)]

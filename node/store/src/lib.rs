@@ -3,27 +3,36 @@
 //! [`open()`] takes a data folder and gives the two halves that openraft drives, [`LogStore`] and [`StateMachine`], and a
 //! [`StateReader`] for everybody else. The layout of the data is the doc of [`keys`], the format of a record that of
 //! [`codec`].
+//!
+//! Imports point down: `open`, `state_machine`, then `snapshot` and `view`, `state`, `snapshot_dir`, `generation`, `codec`,
+//! `model`.
 
 mod apply_observer;
 pub mod backup;
 pub mod codec;
+mod counters;
 mod crash_point;
 mod durable;
 mod fault;
+mod generation;
 mod identity;
 pub mod keys;
 mod log_store;
+mod model;
 mod open;
 mod options;
 pub mod planted;
 mod rebuild;
 mod record_headers;
 mod recover;
+mod replica_hash;
 #[cfg(test)]
 #[path = "../tests/store/samples.rs"]
 #[expect(dead_code, reason = "the integration tests use the rest of them")]
 mod samples;
 pub mod snapshot;
+mod snapshot_dir;
+mod state;
 mod state_machine;
 mod stats;
 #[cfg(test)]
@@ -34,20 +43,23 @@ mod view;
 pub use apply_observer::{ApplyObserver, ApplyStep};
 pub use codec::CodecError;
 pub use fault::{FaultHandle, StorageFault};
-pub use identity::{Identity, IdentityError, IdentityFile};
+pub use generation::{GenerationError, ReadError};
+pub use identity::{IdentityError, IdentityFile};
 pub use log_store::{LogError, LogStore, OpenLogError};
+pub use model::{Answer, EncodedProposal, Identity, Member, TypeConfig, Verdict};
 pub use open::{OpenError, Store, open};
 pub use options::Options;
 pub use rebuild::{NewCluster, RebuildError, Rebuilt, rebuild};
 pub use recover::{Restore, end_of_log, recover, remove_set_aside, set_aside};
+pub use replica_hash::ReplicaHash;
 pub use snapshot::{
     SnapshotChunk, SnapshotChunks, SnapshotDir, SnapshotError, SnapshotFile, SnapshotInbox, SnapshotManifest,
     SnapshotReceiver,
 };
-pub use state_machine::{GenerationError, ReadError, ReplayError, ReplicaHash, StateMachine};
+pub use state::NamespaceMap;
+pub use state_machine::{ReplayError, StateMachine};
 pub use stats::StoreStats;
-pub use types::{Answer, EncodedProposal, Member, TypeConfig, Verdict};
-pub use view::rows::{NamespaceMap, View};
+pub use view::rows::View;
 pub use view::{
     AuditPosition, AuditRange, LiveRange, Order, Page, RequestRange, Room, SnapshotRows, SnapshotView, StateReader,
     Take,

@@ -28,11 +28,11 @@ use self::floor::Floor;
 pub(crate) use self::floor::FloorFile;
 use self::flusher::{Flusher, Write};
 use self::tail::{Lookup, Tail, entry_bytes};
-use crate::Options;
+use crate::counters::Counters;
 use crate::fault::FaultHandle;
 use crate::identity::FolderLock;
-use crate::stats::Counters;
-use crate::types::{Entry, LogId, TypeConfig, Vote};
+use crate::model::{Entry, LogId, TypeConfig, Vote};
+use crate::options::Options;
 
 /// The log. Cheap to clone; clones are readers of the same log, only openraft's own writes.
 #[derive(Clone)]

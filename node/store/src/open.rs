@@ -12,15 +12,18 @@ use confman_core::causes::with_causes;
 use rocksdb::Cache;
 
 use crate::backup::BackupSource;
+use crate::counters::Counters;
+use crate::durable;
 use crate::fault::FaultHandle;
 use crate::identity::{FolderLock, IdentityError, IdentityFile};
 use crate::log_store::{FloorFile, LogParts, LogStore, OpenLogError, OpenedLog};
+use crate::model::LogId;
+use crate::options::Options;
 use crate::snapshot::{SnapshotError, SnapshotInbox, build, install, open_state};
-use crate::state_machine::{StateMachine, StateParts, StateShared};
-use crate::stats::{Counters, StoreStats, property};
-use crate::types::LogId;
+use crate::state::{StateParts, StateShared};
+use crate::state_machine::StateMachine;
+use crate::stats::{StoreStats, property};
 use crate::view::StateReader;
-use crate::{Options, durable};
 
 /// Folder in which a recovery makes the new data.
 pub(crate) const RECOVERED: &str = "recovered";

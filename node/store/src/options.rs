@@ -1,5 +1,5 @@
 //! Sizes and times of the store, with their defaults; and how its two databases are set, which `log_store/database.rs` and
-//! `state_machine/database.rs` do. `docs/adr/0003-two-databases.md` says why there are two.
+//! `generation/database.rs` do. `docs/adr/0003-two-databases.md` says why there are two.
 //!
 //! | | log | state |
 //! |---|---|---|

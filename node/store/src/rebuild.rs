@@ -12,13 +12,13 @@ use confman_core::proposal::{Command, Proposal, RecoverCluster};
 use openraft::EntryPayload;
 use openraft::storage::RaftLogStorage as _;
 
-use crate::Options;
 use crate::backup::BackupError;
 use crate::identity::{IdentityError, LOCK};
+use crate::model::{CommittedLeaderId, EncodedProposal, Entry, LogId, Member, Membership, StoredMembership, Vote};
 use crate::open::{OpenError, Store, open};
+use crate::options::Options;
 use crate::snapshot::{SnapshotDir, SnapshotError, build, install};
 use crate::state_machine::{Replay, ReplayError};
-use crate::types::{CommittedLeaderId, EncodedProposal, Entry, LogId, Member, Membership, StoredMembership, Vote};
 
 /// What is made of the rest.
 #[derive(Clone, Debug)]

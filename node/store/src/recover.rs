@@ -18,11 +18,12 @@ use openraft::storage::RaftLogStorage as _;
 
 use crate::backup::BackupError;
 use crate::identity::{FolderLock, IdentityFile};
+use crate::model::{Entry, log_position};
 use crate::open::{RECOVERED, Store, open, open_locked};
+use crate::options::Options;
 use crate::rebuild::{NewCluster, RebuildError, Rebuilt, check_empty, rebuild};
 use crate::snapshot::{SnapshotDir, build};
-use crate::types::{Entry, log_position};
-use crate::{Options, crash_point, durable};
+use crate::{crash_point, durable};
 
 /// Written once the new folder is complete.
 const COMPLETE: &str = "complete";

@@ -1,196 +1,39 @@
 //! The replicated state on RocksDB: applies committed entries in chunks, one batch a chunk, and answers who proposed.
 
-mod database;
-mod generation;
-mod live_values;
 mod overlay;
-mod queue;
-mod recent;
 mod replay;
-mod replica_hash;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::io;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
-use arc_swap::ArcSwap;
-use confman_core::api_key::ApiKeyRecord;
 use confman_core::apply::apply;
 use confman_core::causes::with_causes;
-use confman_core::cluster::ClusterRecord;
-use confman_core::digest::Digest;
-use confman_core::ids::LogPosition;
 use confman_core::proposal::Command;
 use futures::{Stream, TryStreamExt as _};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
-use parking_lot::{Mutex, RwLock};
-use rocksdb::Cache;
-use tokio::sync::watch;
 
-#[cfg(test)]
-pub(crate) use self::generation::LARGE_VALUE_BYTES;
-pub(crate) use self::generation::{Generation, decode_row};
-pub use self::generation::{GenerationError, ReadError};
 use self::overlay::Overlay;
 pub(crate) use self::replay::Replay;
 pub use self::replay::ReplayError;
-pub use self::replica_hash::ReplicaHash;
-use self::replica_hash::{Diverged, RowHash};
-use crate::Options;
 use crate::apply_observer::{ApplyStep, Observed};
 use crate::codec::{AppliedRow, CodecError};
-use crate::fault::FaultHandle;
-use crate::identity::FolderLock;
-use crate::keys::{self, Family};
-use crate::snapshot::{BrokenOff, SnapshotBuilder, SnapshotDir, install};
-use crate::stats::Counters;
-use crate::types::{Answer, Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, Verdict, log_position};
-use crate::view::rows::{NamespaceMap, View};
+use crate::generation::ReadError;
+use crate::model::{Answer, Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig, Verdict, log_position};
+use crate::replica_hash::{Diverged, RowHash};
+use crate::snapshot::{SnapshotBuilder, install};
+use crate::snapshot_dir::{Snapshot, SnapshotDir};
+use crate::state::{Published, StateShared};
+use crate::view::rows::View;
 
 /// Most entries that one batch takes: bounds how long the first of them waits for its answer, and how long apply holds
 /// its thread.
 const CHUNK_ENTRIES: usize = 256;
 /// Bytes after which a batch is written.
 const CHUNK_BYTES: usize = 4 << 20;
-
-/// One state that readers may see: database, namespaces and position that belong together.
-pub(crate) struct Published {
-    pub(crate) generation: Arc<Generation>,
-    pub(crate) namespaces: Arc<NamespaceMap>,
-    pub(crate) cluster: Option<Arc<ClusterRecord>>,
-    /// Those that callers have shown, by the digest of their text. States share them until one changes a key.
-    pub(crate) api_keys: Arc<RwLock<BTreeMap<Digest, Arc<ApiKeyRecord>>>>,
-    pub(crate) applied: AppliedRow,
-}
-
-impl Published {
-    /// What `generation` holds.
-    pub(crate) fn load(generation: Arc<Generation>) -> Result<Self, ReadError> {
-        let applied = generation.applied()?;
-        let mut namespaces = NamespaceMap::new();
-        let mut rows = generation.database().raw_iterator_cf(generation.family(Family::State));
-        rows.seek([keys::NAMESPACES]);
-        while let Some((key, value)) = rows.item() {
-            if key.first() != Some(&keys::NAMESPACES) {
-                break;
-            }
-            let namespace: confman_core::namespace::ConfigNamespace = generation::decode_row(key, value)?;
-            namespaces.insert(namespace.path.clone(), Arc::new(namespace));
-            rows.next();
-        }
-        rows.status()?;
-        drop(rows);
-        let cluster = generation.record(Family::State, keys::CLUSTER)?.map(Arc::new);
-        Ok(Self {
-            generation,
-            namespaces: Arc::new(namespaces),
-            cluster,
-            api_keys: Arc::default(),
-            applied,
-        })
-    }
-
-    /// Position of the last applied entry.
-    pub(crate) fn position(&self) -> Option<LogPosition> {
-        self.applied.last_applied.as_ref().map(log_position)
-    }
-}
-
-/// What state machine, readers and snapshot builders share.
-pub(crate) struct StateShared {
-    published: ArcSwap<Published>,
-    position: watch::Sender<Option<LogPosition>>,
-    /// The newest snapshot.
-    pub(crate) snapshot: Mutex<Option<SnapshotDir>>,
-    /// What there is of a snapshot that came in part; none once a whole one is there.
-    pub(crate) broken_off: Mutex<Option<BrokenOff>>,
-    /// Held while a snapshot is built or installed, which may take seconds.
-    pub(crate) making_snapshot: Mutex<()>,
-    pub(crate) state_folder: PathBuf,
-    pub(crate) snapshots_folder: PathBuf,
-    pub(crate) options: Options,
-    pub(crate) cache: Cache,
-    pub(crate) counters: Arc<Counters>,
-    pub(crate) fault: FaultHandle,
-    /// Who looks on while entries are applied.
-    pub(crate) observed: Observed,
-    _lock: Arc<FolderLock>,
-}
-
-/// What the state is opened with.
-pub(crate) struct StateParts {
-    pub(crate) state_folder: PathBuf,
-    pub(crate) snapshots_folder: PathBuf,
-    pub(crate) options: Options,
-    pub(crate) cache: Cache,
-    pub(crate) counters: Arc<Counters>,
-    pub(crate) fault: FaultHandle,
-    pub(crate) lock: Arc<FolderLock>,
-}
-
-impl StateShared {
-    /// What was read. A node whose state is damaged must not go on beside others whose state is not: whoever sees it raises the fault.
-    pub(crate) fn sound<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
-        read.inspect_err(|error| {
-            if error.is_damage() {
-                self.fault.raise("read the state", &with_causes(error));
-            }
-        })
-    }
-
-    pub(crate) fn new(parts: StateParts, published: Published, snapshot: Option<SnapshotDir>) -> Arc<Self> {
-        let StateParts {
-            state_folder,
-            snapshots_folder,
-            options,
-            cache,
-            counters,
-            fault,
-            lock,
-        } = parts;
-        Arc::new(Self {
-            position: watch::Sender::new(published.position()),
-            published: ArcSwap::from_pointee(published),
-            snapshot: Mutex::new(snapshot),
-            broken_off: Mutex::new(None),
-            making_snapshot: Mutex::new(()),
-            state_folder,
-            snapshots_folder,
-            options,
-            cache,
-            counters,
-            fault,
-            observed: Observed::default(),
-            _lock: lock,
-        })
-    }
-
-    /// The state that readers see now.
-    pub(crate) fn published(&self) -> Arc<Published> {
-        self.published.load_full()
-    }
-
-    /// Lets readers see `state`.
-    pub(crate) fn publish(&self, state: Published) {
-        let position = state.position();
-        self.published.store(Arc::new(state));
-        self.position.send_replace(position);
-    }
-
-    pub(crate) fn watch_position(&self) -> watch::Receiver<Option<LogPosition>> {
-        self.position.subscribe()
-    }
-
-    /// Opens the generation in `folder`.
-    pub(crate) fn open_generation(&self, folder: &Path) -> Result<Generation, GenerationError> {
-        Generation::open(folder, &self.options, &self.cache)
-    }
-}
 
 /// Why a committed entry could not be applied. Each of these stops the node: skipping the entry would make it differ.
 #[derive(Debug, thiserror::Error)]

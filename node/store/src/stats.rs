@@ -2,64 +2,19 @@
 
 use std::ffi::CStr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use confman_core::proposal::Checkpoint;
-use parking_lot::Mutex;
 use rocksdb::statistics::Ticker;
 use rocksdb::{DB, properties};
 
 use crate::apply_observer::ApplyObserver;
-use crate::state_machine::StateShared;
+use crate::counters::Counters;
+use crate::state::StateShared;
 
 /// Size of the files that large values are in.
 const TOTAL_BLOB_FILE_SIZE: &CStr = c"rocksdb.total-blob-file-size";
-
-/// What the writers count.
-#[derive(Debug, Default)]
-pub(crate) struct Counters {
-    pub(crate) synced_batches: AtomicU64,
-    pub(crate) appended_entries: AtomicU64,
-    pub(crate) flushed_entries: AtomicU64,
-    pub(crate) queued_bytes: AtomicU64,
-    pub(crate) tail_bytes: AtomicU64,
-    /// Bytes of entries in the log, ever growing while the process lives.
-    pub(crate) log_bytes: AtomicU64,
-    /// `log_bytes` when the newest snapshot was made.
-    pub(crate) log_bytes_at_snapshot: AtomicU64,
-    /// Index up to which the log is on the disk.
-    pub(crate) durable_index: AtomicU64,
-    /// When the disk was given what it writes for the log now; none if that is nothing.
-    writing_since: Mutex<Option<Instant>>,
-}
-
-impl Counters {
-    pub(crate) fn add(counter: &AtomicU64, amount: usize) {
-        counter.fetch_add(amount as u64, Ordering::Relaxed);
-    }
-
-    pub(crate) fn subtract(counter: &AtomicU64, amount: usize) {
-        counter.fetch_sub(amount as u64, Ordering::Relaxed);
-    }
-
-    /// Does `write`, which writes for the log, and notes how long it takes.
-    pub(crate) fn writing<T>(&self, write: impl FnOnce() -> T) -> T {
-        *self.writing_since.lock() = Some(Instant::now());
-        let written = write();
-        *self.writing_since.lock() = None;
-        written
-    }
-
-    pub(crate) fn log_bytes_now(&self) -> u64 {
-        self.log_bytes.load(Ordering::Relaxed)
-    }
-
-    /// A snapshot was made or installed: the log from here on is what the next one will save.
-    pub(crate) fn snapshot_made(&self, log_bytes: u64) {
-        self.log_bytes_at_snapshot.store(log_bytes, Ordering::Relaxed);
-    }
-}
 
 /// Numbers for metrics. Cheap to clone.
 #[derive(Clone)]

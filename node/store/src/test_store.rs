@@ -10,7 +10,7 @@ use openraft::type_config::TypeConfigExt as _;
 
 use crate::codec::AppliedRow;
 use crate::keys::Family;
-use crate::types::{CommittedLeaderId, Entry, LogId, TypeConfig};
+use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig};
 use crate::view::rows::View;
 use crate::{Options, Store};
 

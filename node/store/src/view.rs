@@ -25,11 +25,12 @@ use tokio::sync::watch;
 pub use self::audit::{AuditPosition, AuditRange, Take};
 pub use self::listing::{LiveRange, Order, Page, Room};
 pub use self::requests::RequestRange;
-use self::rows::{NamespaceMap, Rows, View, below};
+use self::rows::{Rows, View, below};
 use crate::codec::Record;
+use crate::generation::{Generation, ReadError, decode_row};
 use crate::keys::{self, Family};
-use crate::state_machine::{Generation, Published, ReadError, StateShared, decode_row};
-use crate::types::NodeId;
+use crate::model::NodeId;
+use crate::state::{NamespaceMap, Published, StateShared};
 
 /// Most API keys that stay in memory.
 const MOST_SHOWN_KEYS: usize = 10_000;

@@ -8,8 +8,8 @@ use confman_core::proposal::Checkpoint;
 use super::field::{digest_bytes, optional_digest, required};
 use super::raft::{LogIdBody, StoredMembershipBody};
 use super::{CodecError, Kind, Record};
-use crate::state_machine::ReplicaHash;
-use crate::types::{LogId, Membership, NodeId, StoredMembership};
+use crate::model::{LogId, Membership, NodeId, StoredMembership};
+use crate::replica_hash::ReplicaHash;
 
 /// How far the state is: written in the same batch as everything that the entry changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

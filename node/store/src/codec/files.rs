@@ -3,9 +3,7 @@
 use super::applied::AppliedBody;
 use super::field::{optional_id, required};
 use super::{AppliedRow, CodecError, Kind, Record};
-use crate::identity::Identity;
-use crate::snapshot::{SnapshotFile, SnapshotManifest};
-use crate::types::SnapshotMeta;
+use crate::model::{Identity, SnapshotFile, SnapshotManifest, SnapshotMeta};
 
 /// An [`Identity`].
 #[derive(Clone, PartialEq, prost::Message)]

@@ -1,5 +1,6 @@
 //! Proposals as messages: one tag for each command.
 
+use bytes::Bytes;
 use confman_core::idempotency::Idempotency;
 use confman_core::proposal::{Command, Proposal, RegisterStampKey};
 
@@ -11,7 +12,8 @@ use super::document::DocumentBody;
 use super::field::{digest_bytes, optional_digest, time};
 use super::put_entry::PutEntryBody;
 use super::stamp::SignedStampKeyBody;
-use super::{CodecError, Kind, Record};
+use super::{CodecError, Kind, Record, check_envelope, decode, encode};
+use crate::model::EncodedProposal;
 
 /// A [`Proposal`].
 #[derive(Clone, PartialEq, prost::Message)]
@@ -135,6 +137,30 @@ pub enum CommandBody {
     #[cfg(feature = "next-version")]
     #[prost(message, tag = "1000")]
     NextPutEntry(Box<PutEntryBody>),
+}
+
+impl EncodedProposal {
+    /// Encodes `proposal`.
+    pub fn encode(proposal: &Proposal) -> Self {
+        Self::from_verified(encode(proposal).into())
+    }
+
+    /// Takes bytes that came from elsewhere.
+    ///
+    /// # Errors
+    /// If they are damaged, no proposal, or for a newer cluster version. The command itself is not looked at.
+    pub fn from_bytes(bytes: Bytes) -> Result<Self, CodecError> {
+        check_envelope(Kind::Proposal, &bytes)?;
+        Ok(Self::from_verified(bytes))
+    }
+
+    /// The proposal.
+    ///
+    /// # Errors
+    /// A committed one that cannot be decoded must stop the node: skipping it would make replicas differ.
+    pub fn decode(&self) -> Result<Proposal, CodecError> {
+        decode(self.as_bytes().clone())
+    }
 }
 
 impl Record for Proposal {

@@ -7,7 +7,7 @@ use openraft::EntryPayload;
 
 use super::field::{parsed, required};
 use super::{CodecError, Kind, Record};
-use crate::types::{
+use crate::model::{
     CommittedLeaderId, EncodedProposal, Entry, LeaderId, LogId, Member, Membership, StoredMembership, Vote,
 };
 

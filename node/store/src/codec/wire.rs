@@ -8,10 +8,9 @@ use openraft::raft::StreamAppendError;
 use super::field::{PositionBody, required};
 use super::raft::{EntryBody, LogIdBody, VoteBody};
 use super::{CodecError, Kind, Record, decode, encode};
-use crate::snapshot::{SnapshotChunk, SnapshotManifest};
-use crate::types::{
-    Answer, AppendRequest, AppendResponse, AppendResult, LogId, TransferRequest, Verdict, Vote, VoteRequest,
-    VoteResponse,
+use crate::model::{
+    Answer, AppendRequest, AppendResponse, AppendResult, LogId, SnapshotChunk, SnapshotManifest, TransferRequest,
+    Verdict, Vote, VoteRequest, VoteResponse,
 };
 
 macro_rules! wire {

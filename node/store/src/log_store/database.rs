@@ -8,12 +8,11 @@ use rocksdb::{
     DBRecoveryMode, WriteBatch, WriteOptions,
 };
 
-use crate::Options;
 use crate::codec::{self, CodecError, Record};
 use crate::keys;
-use crate::options::of_either_database;
+use crate::model::{Entry, LogId, Vote};
+use crate::options::{Options, of_either_database};
 use crate::record_headers::{self, DamagedHeader};
-use crate::types::{Entry, LogId, Vote};
 
 /// Why the log could not be opened or read.
 #[derive(Debug, thiserror::Error)]

@@ -22,7 +22,7 @@ use std::path::Path;
 
 use crate::codec::{self, FloorRecord};
 use crate::durable;
-use crate::types::{LogId, Vote};
+use crate::model::{LogId, Vote};
 
 const FILE: &str = "floor";
 const SLOT_BYTES: usize = 4096;
@@ -142,7 +142,7 @@ fn read_slot(file: &File, slot: u64) -> Option<FloorRecord> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::CommittedLeaderId;
+    use crate::model::CommittedLeaderId;
 
     fn log_id(term: u64, index: u64) -> LogId {
         LogId {

@@ -17,9 +17,9 @@ use tokio::sync::oneshot;
 use super::database::{log_family, meta_family};
 use super::floor::{Floor, FloorFile};
 use super::tail::Tail;
+use crate::counters::Counters;
 use crate::fault::{FaultHandle, StorageFault};
-use crate::stats::Counters;
-use crate::types::{Entry, LogId, TypeConfig, Vote};
+use crate::model::{Entry, LogId, TypeConfig, Vote};
 use crate::{codec, crash_point, keys};
 
 /// One thing to write.

@@ -7,8 +7,8 @@ use std::sync::atomic::Ordering;
 use openraft::EntryPayload;
 
 use super::database::Recovered;
-use crate::stats::Counters;
-use crate::types::{Entry, LogId};
+use crate::counters::Counters;
+use crate::model::{Entry, LogId};
 
 /// Memory that an entry takes beside its payload, roughly.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
@@ -193,7 +193,7 @@ impl Tail {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::CommittedLeaderId;
+    use crate::model::CommittedLeaderId;
 
     fn log_id(index: u64) -> LogId {
         LogId {

@@ -12,8 +12,8 @@ use openraft::{RaftLogReader as _, RaftSnapshotBuilder as _};
 
 use super::flusher::Write;
 use crate::Store;
+use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig, Vote};
 use crate::test_store::{child_folder, crash_in, log_id, open};
-use crate::types::{CommittedLeaderId, Entry, LogId, TypeConfig, Vote};
 
 /// One call of the log.
 #[derive(Clone, Copy, Debug)]

@@ -8,9 +8,9 @@ use openraft::type_config::TypeConfigExt as _;
 use openraft::{EntryPayload, StorageHelper};
 use tempfile::TempDir;
 
+use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig};
 use crate::snapshot::build;
 use crate::test_store::{append_up_to, log_id, open, write};
-use crate::types::{CommittedLeaderId, Entry, LogId, TypeConfig};
 
 /// What others have committed, of term 3.
 const APPLIED: u64 = 8;

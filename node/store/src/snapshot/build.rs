@@ -10,12 +10,12 @@ use confman_core::causes::with_causes;
 use openraft::RaftSnapshotBuilder;
 use rocksdb::checkpoint::Checkpoint;
 
-use super::{
-    BUILDING, FILES, SnapshotDir, SnapshotError, SnapshotFile, SnapshotManifest, folder_name, is_state_file, seal,
-};
+use super::BUILDING;
 use crate::codec::AppliedRow;
-use crate::state_machine::{Generation, StateShared};
-use crate::types::{Snapshot, SnapshotMeta, TypeConfig};
+use crate::generation::Generation;
+use crate::model::{SnapshotFile, SnapshotManifest, SnapshotMeta, TypeConfig};
+use crate::snapshot_dir::{FILES, Snapshot, SnapshotDir, SnapshotError, folder_name, is_state_file, seal};
+use crate::state::StateShared;
 use crate::{crash_point, durable};
 
 /// Builds one snapshot for openraft.

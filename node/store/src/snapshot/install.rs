@@ -12,10 +12,13 @@ use confman_core::causes::with_causes;
 use rocksdb::Cache;
 
 use super::build::adopt;
-use super::{BUILDING, FILES, INCOMING, SnapshotDir, SnapshotError, SnapshotFile, seal};
-use crate::state_machine::{Generation, Published, StateShared};
-use crate::types::SnapshotMeta;
-use crate::{Options, crash_point, durable};
+use super::{BUILDING, INCOMING};
+use crate::generation::Generation;
+use crate::model::{SnapshotFile, SnapshotMeta};
+use crate::options::Options;
+use crate::snapshot_dir::{FILES, SnapshotDir, SnapshotError, seal};
+use crate::state::{Published, StateShared};
+use crate::{crash_point, durable};
 
 const CURRENT: &str = "CURRENT";
 const GENERATION: &str = "gen-";

@@ -9,21 +9,16 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::{FILES, INCOMING, SnapshotChunk, SnapshotDir, SnapshotError, SnapshotFile, SnapshotManifest, seal};
-use crate::state_machine::StateShared;
+use super::INCOMING;
+use crate::model::{SnapshotChunk, SnapshotFile, SnapshotManifest};
+use crate::snapshot_dir::{BrokenOff, FILES, SnapshotDir, SnapshotError, seal};
+use crate::state::StateShared;
 
 /// Where snapshots of others are received. Cheap to clone.
 #[derive(Clone)]
 pub struct SnapshotInbox {
     shared: Arc<StateShared>,
     received: Arc<AtomicU64>,
-}
-
-/// What a transfer that broke off has left. Its folder goes with it.
-pub(crate) struct BrokenOff {
-    snapshot: SnapshotDir,
-    /// Numbers of the files that are whole.
-    complete: BTreeSet<u32>,
 }
 
 impl SnapshotInbox {
@@ -151,7 +146,7 @@ impl SnapshotReceiver {
                 file: number(self.file),
             });
         }
-        seal(&self.snapshot.0.folder, self.snapshot.manifest())?;
+        seal(self.snapshot.folder(), self.snapshot.manifest())?;
         self.complete.clear();
         Ok(self.snapshot.clone())
     }

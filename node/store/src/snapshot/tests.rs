@@ -322,7 +322,7 @@ fn manifest_cannot_name_files_elsewhere() {
     ];
     for name in bad {
         let manifest = SnapshotManifest {
-            meta: crate::types::SnapshotMeta::default(),
+            meta: crate::model::SnapshotMeta::default(),
             files: vec![file("CURRENT"), file(name)],
         };
         let refused = store.inbox.begin(manifest);

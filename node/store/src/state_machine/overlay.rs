@@ -13,12 +13,12 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::state::{Change, StateView as _};
 
-use super::Published;
-use super::generation::{Changed, LARGE_VALUE_BYTES, ReadError, decode_row};
-use super::replica_hash::RowHash;
 use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InlineLiveRow, LiveRow, NonceUse, Record, Revision};
 use crate::crash_point;
+use crate::generation::{Changed, LARGE_VALUE_BYTES, ReadError, decode_row};
 use crate::keys::{self, Family};
+use crate::replica_hash::RowHash;
+use crate::state::Published;
 use crate::view::rows::{Rows, View, below};
 
 /// The state as published, with the changes of this chunk on top.

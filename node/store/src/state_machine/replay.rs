@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use confman_core::causes::with_causes;
 
-use super::{ApplyError, Chunk, StateShared};
-use crate::types::{Entry, LogId, StoredMembership, Verdict};
+use super::{ApplyError, Chunk};
+use crate::model::{Entry, LogId, StoredMembership, Verdict};
+use crate::state::StateShared;
 
 /// Why an entry cannot be applied.
 #[derive(Debug, thiserror::Error)]

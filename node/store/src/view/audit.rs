@@ -8,8 +8,8 @@ use confman_core::ids::NamespacePath;
 use super::SnapshotView;
 use super::listing::{Order, PAGE_IS_FULL, Page, Room, Scan};
 use super::rows::Rows as _;
+use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
-use crate::state_machine::{ReadError, decode_row};
 
 /// About how many bytes an event has that is found through the index.
 const LISTED_BYTES: usize = 512;

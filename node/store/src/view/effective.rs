@@ -8,8 +8,8 @@ use rocksdb::{DB, DBRawIteratorWithThreadMode};
 
 use super::listing::{Room, key_of};
 use super::{SnapshotRows, SnapshotView};
+use crate::generation::ReadError;
 use crate::keys::{self, Family};
-use crate::state_machine::ReadError;
 use crate::view::rows::View;
 
 /// The live keys of one namespace, in order.
@@ -111,8 +111,8 @@ mod tests {
     use confman_core::state::Change;
 
     use super::*;
+    use crate::generation::LARGE_VALUE_BYTES;
     use crate::samples::{key, path, version};
-    use crate::state_machine::LARGE_VALUE_BYTES;
     use crate::test_store::{open, write};
 
     fn entry(at: &str, name: &str, live: Option<u64>, is_final: bool) -> Change {

@@ -9,8 +9,8 @@ use confman_core::webhook::Delivery;
 use super::SnapshotView;
 use super::rows::{Rows as _, View};
 use crate::codec::LiveRow;
+use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
-use crate::state_machine::{ReadError, decode_row};
 
 /// More bytes than any page has room for.
 pub(super) const PAGE_IS_FULL: usize = usize::MAX;

@@ -6,8 +6,8 @@ use confman_core::state::StateView as _;
 
 use super::SnapshotView;
 use super::listing::{Page, Room, Scan};
+use crate::generation::ReadError;
 use crate::keys::{self, Family};
-use crate::state_machine::ReadError;
 use crate::view::rows::Rows as _;
 
 /// The requests of a namespace and those below it.

@@ -1,6 +1,5 @@
 //! The rules' view of the state over anything that can find a row: a snapshot of the database, or a batch in the making.
 
-use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -17,11 +16,9 @@ use confman_core::state::{Occupant, StateView, StoredSchema};
 use confman_core::webhook::{Delivery, TargetHealth};
 
 use crate::codec::{AppliedSpec, ClaimedPath, LiveRow, LiveRowHead, NonceUse, Record, Revision};
+use crate::generation::ReadError;
 use crate::keys::{self, Family};
-use crate::state_machine::ReadError;
-
-/// Every namespace by its path, in memory: each request needs some.
-pub type NamespaceMap = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
+use crate::state::NamespaceMap;
 
 /// Finds rows by key, and namespaces in memory.
 pub trait Rows {

@@ -13,8 +13,8 @@ use tempfile::TempDir;
 use super::rows::View;
 use super::{AuditPosition, AuditRange, LiveRange, Order, Room, Take};
 use crate::Store;
+use crate::generation::LARGE_VALUE_BYTES;
 use crate::samples::{audit_event, key, namespace, path, request, request_id, stamp_key, version};
-use crate::state_machine::LARGE_VALUE_BYTES;
 use crate::test_store::{open, write};
 
 fn store() -> (TempDir, Store) {

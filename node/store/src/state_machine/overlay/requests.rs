@@ -4,8 +4,8 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::state::StateView as _;
 
 use super::Overlay;
+use crate::generation::ReadError;
 use crate::keys;
-use crate::state_machine::ReadError;
 use crate::view::rows::View;
 
 impl View<Overlay> {

@@ -3,7 +3,7 @@
 
 use rocksdb::ReadOptions;
 
-use super::generation::{Changed, Generation, ReadError};
+use super::{Changed, Generation, ReadError};
 use crate::keys::Family;
 
 /// The rows of one prefix.

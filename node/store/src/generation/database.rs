@@ -2,10 +2,9 @@
 
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType};
 
-use super::generation::LARGE_VALUE_BYTES;
-use crate::Options;
+use super::LARGE_VALUE_BYTES;
 use crate::keys::Family;
-use crate::options::of_either_database;
+use crate::options::{Options, of_either_database};
 
 /// RocksDB's own choice; without a meaning for Zstandard.
 const ZLIB_WINDOW_BITS: i32 = -14;

@@ -1,5 +1,10 @@
 //! One RocksDB of the state: its rows, and the folder that goes when its last user has gone.
 
+mod database;
+mod live_values;
+mod queue;
+mod recent;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,13 +12,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use rocksdb::{Cache, ColumnFamily, DB, ReadOptions, WriteBatch, WriteOptions};
 
-use super::database::{families, options};
-use super::live_values::LiveValues;
-use super::queue::Queue;
-use super::recent::RecentRows;
-use crate::Options;
+use self::database::{families, options};
+use self::live_values::LiveValues;
+use self::queue::Queue;
+use self::recent::RecentRows;
 use crate::codec::{self, AppliedRow, CodecError, Record};
 use crate::keys::{self, Family};
+use crate::options::Options;
 use crate::record_headers::{self, DamagedHeader};
 
 /// Why a row of the state could not be read.
@@ -63,7 +68,7 @@ impl From<rocksdb::Error> for ReadError {
 
 impl ReadError {
     /// False where it is the system that is short of something, and not the state that is damaged.
-    pub(super) fn is_damage(&self) -> bool {
+    pub(crate) fn is_damage(&self) -> bool {
         match self {
             Self::TooManyFiles(_) => false,
             Self::Access(_) | Self::Decode { .. } | Self::Missing { .. } => true,
@@ -121,7 +126,7 @@ impl Drop for Folder {
 }
 
 /// Rows that are about to be written, by key; none is a deleted one.
-pub(super) type Changed = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
+pub(crate) type Changed = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
 /// An open state.
 pub(crate) struct Generation {
@@ -243,7 +248,7 @@ impl Generation {
     }
 
     /// Writes `rows` in one batch, without a WAL: the Raft log has every change already.
-    pub(super) fn write_rows(&self, rows: Changed) -> Result<(), rocksdb::Error> {
+    pub(crate) fn write_rows(&self, rows: Changed) -> Result<(), rocksdb::Error> {
         let row_bytes =
             |(key, row): (&Vec<u8>, &Option<Vec<u8>>)| BATCH_ROW_BYTES + key.len() + row.as_ref().map_or(0, Vec::len);
         let mut batch = WriteBatch::with_capacity_bytes(BATCH_ROW_BYTES + rows.iter().map(row_bytes).sum::<usize>());
@@ -289,7 +294,7 @@ impl Generation {
     }
 
     /// The same for apply.
-    pub(super) fn recent_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+    pub(crate) fn recent_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         if prefix == [keys::IDEMPOTENCY_BY_END] {
             return self.idempotency_by_end.lock().first(self, limit);
         }
