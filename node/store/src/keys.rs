@@ -62,19 +62,9 @@
 //! 00 cannot occur in a path, a key, a request id or a Kubernetes name.
 
 use confman_core::digest::Digest;
-use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::SchemaReference;
-
-mod audit;
-mod requests;
-mod writer;
-
-pub use audit::{audit_event, audit_in_subtree, audit_of_subtree, audit_position};
-pub use requests::{
-    id_of_open_request, open_request, open_requests, request, request_by_state, request_of_subtree, requests_by_state,
-    requests_of_subtree,
-};
-use writer::KeyWriter;
+use confman_core::publish_request::RequestState;
 
 /// Format of both databases that this binary writes, and the only one it reads. In 1 each key had a row `ConfigEntry`.
 pub const FORMAT: u32 = 2;
@@ -354,6 +344,85 @@ pub fn version(namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Vec<u
     KeyWriter(versions(namespace, key)).number(number).done()
 }
 
+/// Key of a publish request.
+pub fn request(id: &RequestId) -> Vec<u8> {
+    KeyWriter::new(REQUESTS).text(id.as_str()).done()
+}
+
+/// What the keys of the requests in `state` begin with.
+pub fn requests_by_state(state: RequestState) -> Vec<u8> {
+    let state = match state {
+        RequestState::PendingReview => 1,
+        RequestState::Approved => 2,
+        RequestState::Published => 3,
+        RequestState::Rejected => 4,
+        RequestState::Withdrawn => 5,
+        RequestState::Superseded => 6,
+    };
+    KeyWriter::new(REQUESTS_BY_STATE).byte(state).done()
+}
+
+/// Key of the row that lists request `id` under `state`.
+pub fn request_by_state(state: RequestState, id: &RequestId) -> Vec<u8> {
+    KeyWriter(requests_by_state(state)).text(id.as_str()).done()
+}
+
+/// What the keys of the requests of the subtree under `path` begin with; of the open ones only, if so asked.
+pub fn requests_of_subtree(path: &NamespacePath, only_open: bool) -> Vec<u8> {
+    let prefix = if only_open {
+        OPEN_REQUESTS_OF_SUBTREE
+    } else {
+        REQUESTS_OF_SUBTREE
+    };
+    KeyWriter::new(prefix).text(path.as_str()).end().done()
+}
+
+/// Key of the row that lists request `id`, submitted at log index `submitted`, under `path`.
+pub fn request_of_subtree(path: &NamespacePath, only_open: bool, (submitted, id): (u64, &RequestId)) -> Vec<u8> {
+    KeyWriter(requests_of_subtree(path, only_open))
+        .number(submitted)
+        .text(id.as_str())
+        .done()
+}
+
+/// What the keys of the open requests of `namespace` begin with.
+pub fn open_requests(namespace: &NamespacePath) -> Vec<u8> {
+    KeyWriter::new(OPEN_REQUESTS).text(namespace.as_str()).end().done()
+}
+
+/// Id in a key of [`OPEN_REQUESTS`].
+pub fn id_of_open_request(key: &[u8]) -> Option<RequestId> {
+    let id = key.rsplit(|byte| *byte == 0).next()?;
+    RequestId::parse(std::str::from_utf8(id).ok()?).ok()
+}
+
+/// Key of the row that lists request `id` as open.
+pub fn open_request(namespace: &NamespacePath, id: &RequestId) -> Vec<u8> {
+    KeyWriter(open_requests(namespace)).text(id.as_str()).done()
+}
+
+/// Key of an audit event.
+pub fn audit_event(index: u64, seq: u32) -> Vec<u8> {
+    KeyWriter::new(AUDIT_EVENTS).number(index).short_number(seq).done()
+}
+
+/// What the keys of the audit events of the subtree under `path` begin with.
+pub fn audit_of_subtree(path: &NamespacePath) -> Vec<u8> {
+    KeyWriter::new(AUDIT_OF_SUBTREE).text(path.as_str()).end().done()
+}
+
+/// Key of the row that lists an audit event under `path`.
+pub fn audit_in_subtree(path: &NamespacePath, index: u64, seq: u32) -> Vec<u8> {
+    KeyWriter(audit_of_subtree(path)).number(index).short_number(seq).done()
+}
+
+/// Index and seq at the end of an audit key.
+pub fn audit_position(key: &[u8]) -> Option<(u64, u32)> {
+    let (rest, seq) = key.split_last_chunk::<4>()?;
+    let (_, index) = rest.split_last_chunk::<8>()?;
+    Some((u64::from_be_bytes(*index), u32::from_be_bytes(*seq)))
+}
+
 /// The first key after every key that begins with `prefix`; none if there is none.
 pub fn end_of_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     let mut end = prefix.to_vec();
@@ -364,6 +433,46 @@ pub fn end_of_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
         }
     }
     None
+}
+
+/// Puts a key together: a prefix, then texts, separators and numbers in the order of the table.
+struct KeyWriter(Vec<u8>);
+
+impl KeyWriter {
+    fn new(prefix: u8) -> Self {
+        let mut bytes = Vec::with_capacity(96);
+        bytes.push(prefix);
+        Self(bytes)
+    }
+
+    fn text(mut self, text: &str) -> Self {
+        self.0.extend_from_slice(text.as_bytes());
+        self
+    }
+
+    fn end(mut self) -> Self {
+        self.0.push(0);
+        self
+    }
+
+    fn byte(mut self, byte: u8) -> Self {
+        self.0.push(byte);
+        self
+    }
+
+    fn number(mut self, number: u64) -> Self {
+        self.0.extend_from_slice(&number.to_be_bytes());
+        self
+    }
+
+    fn short_number(mut self, number: u32) -> Self {
+        self.0.extend_from_slice(&number.to_be_bytes());
+        self
+    }
+
+    fn done(self) -> Vec<u8> {
+        self.0
+    }
 }
 
 #[cfg(test)]
@@ -382,6 +491,13 @@ mod tests {
         for other in ["/a/b", "/a-b", "/a.b", "/ab", "/"] {
             assert!(!live(&path(other), &key).starts_with(&prefix), "{other}");
         }
+    }
+
+    #[test]
+    fn audit_position_is_read_back() {
+        let path = path("/a");
+        assert_eq!(audit_position(&audit_event(7, 3)), Some((7, 3)));
+        assert_eq!(audit_position(&audit_in_subtree(&path, 9, 1)), Some((9, 1)));
     }
 
     #[test]
