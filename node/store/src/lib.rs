@@ -26,10 +26,6 @@ mod rebuild;
 mod record_headers;
 mod recover;
 mod replica_hash;
-#[cfg(test)]
-#[path = "../tests/store/samples.rs"]
-#[expect(dead_code, reason = "the integration tests use the rest of them")]
-mod samples;
 pub mod snapshot;
 mod snapshot_dir;
 mod state;

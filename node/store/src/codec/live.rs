@@ -174,9 +174,10 @@ impl Record for LiveRowHead {
 
 #[cfg(test)]
 mod tests {
+    use confman_store_samples as samples;
+
     use super::*;
     use crate::codec::{decode_slice, encode};
-    use crate::samples;
 
     #[test]
     fn a_live_row_is_the_same_whether_made_of_a_version_or_of_its_record() {

@@ -87,8 +87,9 @@ fn memory_of(version: &Version) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use confman_store_samples as samples;
+
     use super::*;
-    use crate::samples;
 
     fn version(number: u64, value: &str) -> Arc<Version> {
         Arc::new(samples::version("/a", "key", number, value))

@@ -47,9 +47,9 @@ mod tests {
     use confman_core::idempotency::IdempotencyRecord;
     use confman_core::ids::Timestamp;
     use confman_core::state::{Change, StateView as _};
+    use confman_store_samples::idempotency;
     use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
 
-    use crate::samples::idempotency;
     use crate::test_store::{open, write};
     use crate::view::rows::View;
 

@@ -7,11 +7,11 @@ use confman_core::delegation::Delegations;
 use confman_core::identity::Identity;
 use confman_core::ids::ClusterId;
 use confman_core::state::Change;
+use confman_store_samples::{cluster_id, time};
 
 use super::{recover, resume, set_aside};
 use crate::open::OpenError;
 use crate::rebuild::{NewCluster, RebuildError};
-use crate::samples::{cluster_id, time};
 use crate::test_store::{append_up_to, child_folder, crash_in, open, write};
 use crate::{Options, Rebuilt};
 

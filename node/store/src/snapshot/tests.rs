@@ -6,6 +6,7 @@ use std::path::Path;
 use bytes::Bytes;
 use confman_core::entry::ConfigEntry;
 use confman_core::state::Change;
+use confman_store_samples::{audit_event, key, namespace, path, version};
 use openraft::storage::RaftStateMachine as _;
 use openraft::{RaftSnapshotBuilder as _, StorageHelper};
 use tempfile::TempDir;
@@ -13,7 +14,6 @@ use tempfile::TempDir;
 use super::{SnapshotChunk, SnapshotDir, SnapshotError, SnapshotFile, SnapshotManifest};
 use crate::Store;
 use crate::keys::Family;
-use crate::samples::{audit_event, key, namespace, path, version};
 use crate::test_store::{append_up_to, child_folder, crash_in, dump, log_id, open, write};
 
 fn folder() -> TempDir {

@@ -2,11 +2,11 @@
 
 use confman_core::entry::ConfigEntry;
 use confman_core::state::Change;
+use confman_store_samples::{key, path, version};
 use rocksdb::FlushOptions;
 
 use crate::Store;
 use crate::keys::Family;
-use crate::samples::{key, path, version};
 use crate::test_store::{child_folder, crash_in, dump, open, write};
 
 /// Entries that are applied before the process would end by itself.

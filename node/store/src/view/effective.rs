@@ -109,10 +109,10 @@ impl<'r> View<SnapshotRows<'r>> {
 mod tests {
     use confman_core::entry::{ConfigEntry, EntryMeta};
     use confman_core::state::Change;
+    use confman_store_samples::{key, path, version};
 
     use super::*;
     use crate::generation::LARGE_VALUE_BYTES;
-    use crate::samples::{key, path, version};
     use crate::test_store::{open, write};
 
     fn entry(at: &str, name: &str, live: Option<u64>, is_final: bool) -> Change {

@@ -113,11 +113,11 @@ impl SnapshotView<'_> {
 #[cfg(test)]
 mod tests {
     use confman_core::state::Change;
+    use confman_store_samples::{path, request};
     use tempfile::TempDir;
 
     use super::*;
     use crate::Store;
-    use crate::samples::{path, request};
     use crate::test_store::{open, write};
 
     fn put(store: &Store, id: &str, at: &str, state: RequestState, submitted: u64) {

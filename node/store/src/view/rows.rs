@@ -239,9 +239,9 @@ impl<R: Rows> StateView for View<R> {
 mod tests {
     use confman_core::entry::EntryMeta;
     use confman_core::state::Change;
+    use confman_store_samples::{key, path, version};
 
     use super::*;
-    use crate::samples::{key, path, version};
     use crate::test_store::{dump, open, write};
 
     #[test]

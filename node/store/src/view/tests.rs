@@ -8,13 +8,13 @@ use confman_core::entry::{ConfigEntry, Version};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::RequestState;
 use confman_core::state::{Change, StateView as _};
+use confman_store_samples::{audit_event, key, namespace, path, request, request_id, stamp_key, version};
 use tempfile::TempDir;
 
 use super::rows::View;
 use super::{AuditPosition, AuditRange, LiveRange, Order, Room, Take};
 use crate::Store;
 use crate::generation::LARGE_VALUE_BYTES;
-use crate::samples::{audit_event, key, namespace, path, request, request_id, stamp_key, version};
 use crate::test_store::{open, write};
 
 fn store() -> (TempDir, Store) {
@@ -43,7 +43,7 @@ fn api_keys_are_found_by_what_callers_show_and_listed_by_name() {
     let named = |name: &str| confman_core::api_key::ApiKeyRecord {
         name: name.to_owned(),
         hash: Digest::of(name.as_bytes()),
-        ..crate::samples::api_key()
+        ..confman_store_samples::api_key()
     };
     let keys = ["reader", "writer", "zebra"].map(|name| Change::PutApiKey(Box::new(named(name))));
     write(&store, 1, keys.to_vec());
@@ -58,7 +58,7 @@ fn api_keys_are_found_by_what_callers_show_and_listed_by_name() {
     assert_eq!(found("writer"), Some(named("writer")));
     assert_eq!(found("write"), None);
     let ended = confman_core::api_key::ApiKeyRecord {
-        revoked_at: Some(crate::samples::time(9)),
+        revoked_at: Some(confman_store_samples::time(9)),
         ..named("writer")
     };
     write(&store, 2, vec![Change::PutApiKey(Box::new(ended.clone()))]);

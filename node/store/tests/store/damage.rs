@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use confman_core::ids::ClusterId;
 use confman_store::types::Vote;
 use confman_store::{EncodedProposal, IdentityError, OpenError, OpenLogError, Options, Store};
+use confman_store_samples::{proposal, put};
 use openraft::EntryPayload;
 use openraft::RaftLogReader as _;
 use openraft::storage::{RaftLogStorage as _, RaftStateMachine as _};
@@ -14,7 +15,6 @@ use openraft::{RaftSnapshotBuilder as _, entry::RaftEntry as _};
 use tempfile::TempDir;
 
 use crate::fixtures::{append_durably, copy_folder, entry, log_id, open, told, try_open};
-use crate::samples::{proposal, put};
 
 fn folder() -> TempDir {
     tempfile::tempdir().expect("a folder")

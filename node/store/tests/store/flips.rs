@@ -20,13 +20,13 @@ use confman_store::types::{Entry, LogId, Membership, Vote};
 use confman_store::{
     AuditRange, EncodedProposal, LiveRange, Member, Options, Order, ReadError, Room, SnapshotView, Store, Take,
 };
+use confman_store_samples::{cluster_id, proposal, put};
 use openraft::storage::{RaftLogStorage as _, RaftStateMachine as _};
 use openraft::{EntryPayload, RaftLogReader as _, RaftSnapshotBuilder as _, StorageHelper};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use crate::fixtures::{append_durably, copy_folder, entry, log_id, told, try_open};
-use crate::samples::{cluster_id, proposal, put};
 
 /// Damages of the short form.
 const DAMAGES: u64 = 200;

@@ -6,7 +6,6 @@
 mod keys;
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::fs;
 use std::path::PathBuf;
 
@@ -32,15 +31,15 @@ use confman_store::types::{
 use confman_store::{
     Answer, EncodedProposal, Identity, Member, ReplicaHash, SnapshotChunk, SnapshotFile, SnapshotManifest,
 };
+use confman_store_samples::commands::commands;
+use confman_store_samples::{
+    api_key, audit_event, cluster_id, delegations, delivery, draft, governance_request, idempotency, identity, key,
+    meta, namespace, path, position, proposal, put, request, request_id, schema, stamp_key, time, version,
+};
 use openraft::EntryPayload;
 use openraft::raft::StreamAppendError;
 
 use crate::fixtures::{entry, log_id};
-use crate::samples::commands::commands;
-use crate::samples::{
-    api_key, audit_event, cluster_id, delegations, delivery, draft, governance_request, idempotency, identity, key,
-    meta, namespace, path, position, proposal, put, request, request_id, schema, stamp_key, time, version,
-};
 
 /// Stem of the golden files of a kind.
 fn stem(kind: Kind) -> &'static str {
@@ -113,36 +112,18 @@ impl Golden {
     fn check_file(&mut self, name: &str, bytes: &[u8]) -> Vec<u8> {
         let file = folder().join(name);
         if !file.exists() && std::env::var_os("CONFMAN_UPDATE_GOLDEN").is_some() {
-            fs::write(&file, hex(bytes)).expect("the golden file is written");
+            fs::write(&file, hex_lines(bytes)).expect("the golden file is written");
         }
         let stored = fs::read_to_string(&file)
             .unwrap_or_else(|error| unreachable!("no golden file {name} ({error}); CONFMAN_UPDATE_GOLDEN=1 writes it"));
-        assert_eq!(hex(bytes), stored, "{name}: the format has changed");
+        assert_eq!(hex_lines(bytes), stored, "{name}: the format has changed");
         self.seen.insert(name.to_owned());
-        unhex(&stored)
+        hex::decode(stored.replace('\n', "")).expect("hex digits")
     }
 }
 
-fn hex(bytes: &[u8]) -> String {
-    let mut text = String::new();
-    for line in bytes.chunks(32) {
-        for byte in line {
-            write!(text, "{byte:02x}").expect("a String grows as needed");
-        }
-        text.push('\n');
-    }
-    text
-}
-
-fn unhex(text: &str) -> Vec<u8> {
-    let digits: Vec<u8> = text.bytes().filter(u8::is_ascii_hexdigit).collect();
-    let pairs = digits.as_chunks::<2>().0.iter();
-    pairs
-        .map(|pair| {
-            let pair = std::str::from_utf8(pair).expect("digits are ASCII");
-            u8::from_str_radix(pair, 16).expect("two hex digits")
-        })
-        .collect()
+fn hex_lines(bytes: &[u8]) -> String {
+    bytes.chunks(32).map(|line| hex::encode(line) + "\n").collect()
 }
 
 fn membership() -> Membership {

@@ -10,6 +10,7 @@ use std::process::{Child, Command, Stdio};
 
 use confman_store::types::{Entry, Vote};
 use confman_store::{EncodedProposal, Store, TypeConfig};
+use confman_store_samples::{proposal, put};
 use futures::stream;
 use openraft::entry::RaftEntry as _;
 use openraft::storage::{IOFlushed, RaftLogStorage as _, RaftStateMachine as _};
@@ -17,7 +18,6 @@ use openraft::type_config::TypeConfigExt as _;
 use openraft::{EntryPayload, RaftLogReader as _, RaftSnapshotBuilder as _, StorageHelper};
 
 use crate::fixtures::{entry, log_id, open};
-use crate::samples::{proposal, put};
 
 const FOLDER: &str = "CONFMAN_STORE_CHILD";
 const TERM: &str = "CONFMAN_STORE_TERM";

@@ -6,5 +6,4 @@ mod flips;
 mod golden;
 mod kill;
 mod newer;
-mod samples;
 mod suite;

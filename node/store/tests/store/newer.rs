@@ -10,12 +10,12 @@ use confman_store::codec::{SUPPORTED_CLUSTER_VERSION, decode, encode};
 use confman_store::keys::{self, Family};
 use confman_store::types::Entry;
 use confman_store::{CodecError, EncodedProposal, SnapshotDir, Store};
+use confman_store_samples::{cluster_id, initialise, proposal, put, time};
 use openraft::storage::RaftStateMachine as _;
 use openraft::{EntryPayload, RaftSnapshotBuilder as _};
 use rocksdb::DB;
 
 use crate::fixtures::{append_durably, entry, open, told, try_open};
-use crate::samples::{cluster_id, initialise, proposal, put, time};
 
 const WHAT_TO_DO: &str = "start the version of the program that wrote it";
 

@@ -6,9 +6,9 @@ use confman_core::digest::Digest;
 use confman_core::namespace::SchemaReference;
 use confman_core::publish_request::RequestState;
 use confman_store::keys;
+use confman_store_samples::{key, path, request_id, time};
 
 use super::Golden;
-use crate::samples::{key, path, request_id, time};
 
 /// The declarations of the prefixes and of the keys without a rest.
 const DECLARATIONS: &str = include_str!("../../../src/keys.rs");

@@ -20,7 +20,7 @@ use super::{
 };
 
 /// A file name and a sample of every command.
-pub(crate) fn commands() -> Vec<(&'static str, Command)> {
+pub fn commands() -> Vec<(&'static str, Command)> {
     let withdraw = |cause| {
         Command::WithdrawRequest(WithdrawRequest {
             request_id: request_id("request-1"),

@@ -1,7 +1,8 @@
 //! One sample of everything that has a place on disk or on the wire, with every field set.
 
-#[path = "commands.rs"]
-pub(crate) mod commands;
+#![allow(missing_docs, clippy::missing_panics_doc, reason = "test data")]
+
+pub mod commands;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,31 +38,31 @@ use confman_core::webhook::{
     WebhookUrl,
 };
 
-pub(crate) fn path(text: &str) -> NamespacePath {
+pub fn path(text: &str) -> NamespacePath {
     NamespacePath::parse(text).expect("a path")
 }
 
-pub(crate) fn key(text: &str) -> ConfigKey {
+pub fn key(text: &str) -> ConfigKey {
     ConfigKey::parse(text).expect("a key")
 }
 
-pub(crate) fn request_id(text: &str) -> RequestId {
+pub fn request_id(text: &str) -> RequestId {
     RequestId::parse(text).expect("an id")
 }
 
-pub(crate) fn cluster_id() -> ClusterId {
+pub fn cluster_id() -> ClusterId {
     ClusterId::parse("6f1f3c3e-cluster").expect("an id")
 }
 
-pub(crate) fn time(seconds: i64) -> Timestamp {
+pub fn time(seconds: i64) -> Timestamp {
     Timestamp::from_millis(1_700_000_000_000 + seconds * 1000)
 }
 
-pub(crate) fn text_value(text: &str) -> ConfigValue {
+pub fn text_value(text: &str) -> ConfigValue {
     ConfigValue::from_text(text).expect("a value")
 }
 
-pub(crate) fn position(index: u64) -> LogPosition {
+pub fn position(index: u64) -> LogPosition {
     LogPosition { term: 3, index }
 }
 
@@ -77,7 +78,7 @@ fn stamped_user(name: &str) -> StampedUser {
     }
 }
 
-pub(crate) fn stamp_key() -> StampKey {
+pub fn stamp_key() -> StampKey {
     StampKey {
         key_id: "key-1".to_owned(),
         public_key: vec![7; 32],
@@ -144,7 +145,7 @@ fn webhook() -> WebhookTarget {
     }
 }
 
-pub(crate) fn namespace(at: &str) -> ConfigNamespace {
+pub fn namespace(at: &str) -> ConfigNamespace {
     ConfigNamespace {
         path: path(at),
         claim: Some(claim()),
@@ -173,7 +174,7 @@ fn spec() -> RequestSpec {
     }
 }
 
-pub(crate) fn version(namespace: &str, name: &str, number: u64, value: &str) -> Version {
+pub fn version(namespace: &str, name: &str, number: u64, value: &str) -> Version {
     let value = text_value(value);
     Version {
         namespace: path(namespace),
@@ -191,7 +192,7 @@ pub(crate) fn version(namespace: &str, name: &str, number: u64, value: &str) -> 
     }
 }
 
-pub(crate) fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest {
+pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest {
     let step = |kind, actor: &str, index| Step {
         kind,
         actor: Principal::user(actor),
@@ -229,7 +230,7 @@ pub(crate) fn request(id: &str, state: RequestState, submitted: u64) -> PublishR
     }
 }
 
-pub(crate) fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
+pub fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
     AuditEvent {
         id: format!("evt_{index}_{seq}"),
         position: position(index),
@@ -291,7 +292,7 @@ fn review_request(decision: Decision) -> ReviewRequest {
     }
 }
 
-pub(crate) fn proposal(command: Command) -> Proposal {
+pub fn proposal(command: Command) -> Proposal {
     Proposal {
         proposed_at: time(7),
         trace_id: Some("0af7651916cd43dd8448eb211c80319c".to_owned()),
@@ -303,7 +304,7 @@ pub(crate) fn proposal(command: Command) -> Proposal {
     }
 }
 
-pub(crate) fn put(namespace: &str, name: &str, value: &str) -> Command {
+pub fn put(namespace: &str, name: &str, value: &str) -> Command {
     Command::PutEntry(PutEntry {
         actor: actor(),
         namespace: path(namespace),
@@ -335,7 +336,7 @@ fn verdict() -> Verdict {
     }
 }
 
-pub(crate) fn initialise(require_approval: bool) -> Command {
+pub fn initialise(require_approval: bool) -> Command {
     Command::InitialiseCluster(InitialiseCluster {
         cluster_id: cluster_id(),
         kubernetes_namespace: "confman".to_owned(),
@@ -352,13 +353,13 @@ pub(crate) fn initialise(require_approval: bool) -> Command {
     })
 }
 
-pub(crate) fn delegations() -> Delegations {
+pub fn delegations() -> Delegations {
     [("payments".to_owned(), [path("/teams/payments")].into())]
         .into_iter()
         .collect()
 }
 
-pub(crate) fn identity() -> Identity {
+pub fn identity() -> Identity {
     Identity {
         aliases: BTreeMap::from([(
             Principal::parse("user:corp/ada").expect("a subject"),
@@ -368,7 +369,7 @@ pub(crate) fn identity() -> Identity {
     }
 }
 
-pub(crate) fn meta() -> EntryMeta {
+pub fn meta() -> EntryMeta {
     EntryMeta {
         description: Some("How often a payment is tried".to_owned()),
         tags: BTreeSet::from(["tuning".to_owned()]),
@@ -377,7 +378,7 @@ pub(crate) fn meta() -> EntryMeta {
     }
 }
 
-pub(crate) fn api_key() -> ApiKeyRecord {
+pub fn api_key() -> ApiKeyRecord {
     ApiKeyRecord {
         name: "reader".to_owned(),
         hash: digest(13),
@@ -393,7 +394,7 @@ pub(crate) fn api_key() -> ApiKeyRecord {
     }
 }
 
-pub(crate) fn draft() -> Draft {
+pub fn draft() -> Draft {
     Draft {
         namespace: path("/teams/payments"),
         key: key("MAX_RETRIES"),
@@ -406,7 +407,7 @@ pub(crate) fn draft() -> Draft {
     }
 }
 
-pub(crate) fn schema() -> StoredSchema {
+pub fn schema() -> StoredSchema {
     StoredSchema {
         reference: SchemaReference {
             path: path("/teams/payments"),
@@ -418,7 +419,7 @@ pub(crate) fn schema() -> StoredSchema {
     }
 }
 
-pub(crate) fn delivery() -> Delivery {
+pub fn delivery() -> Delivery {
     Delivery {
         id: "msg_evt_7_0_2_ops".to_owned(),
         namespace: path("/teams/payments"),
@@ -433,7 +434,7 @@ pub(crate) fn delivery() -> Delivery {
     }
 }
 
-pub(crate) fn idempotency() -> IdempotencyRecord {
+pub fn idempotency() -> IdempotencyRecord {
     IdempotencyRecord {
         key: digest(11),
         fingerprint: digest(12),
@@ -444,7 +445,7 @@ pub(crate) fn idempotency() -> IdempotencyRecord {
 }
 
 /// A change of governance that waits for others. It says one by one what it loosens, and when it was stamped, or neither.
-pub(crate) fn governance_request(stamped_at: Option<Timestamp>, loosened: Vec<Loosening>) -> PublishRequest {
+pub fn governance_request(stamped_at: Option<Timestamp>, loosened: Vec<Loosening>) -> PublishRequest {
     PublishRequest {
         object: None,
         subject: Subject::Governance(Box::new(GovernanceChange::Settings(SettingsChange {
