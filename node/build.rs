@@ -1,45 +1,49 @@
-//! Generates the peers' gRPC service; messages are written by hand in `src/raft/wire.rs`, so no protobuf compiler is needed.
+//! Generates the peers' messages and gRPC services from `store/proto/peer.proto`, without `protoc`.
+
+use std::error::Error;
 
 use tonic_build::manual::{Builder, Method, Service};
 
-/// Name, route name, and which sides stream.
-const PEER_METHODS: &[(&str, &str, bool, bool)] = &[
-    ("append", "Append", true, true),
-    ("vote", "Vote", false, false),
-    ("pre_vote", "PreVote", false, false),
-    ("transfer_leader", "TransferLeader", false, false),
-    ("offer_snapshot", "OfferSnapshot", false, false),
-    ("snapshot", "Snapshot", true, false),
-    ("forward", "Forward", true, true),
-    ("read_index", "ReadIndex", false, false),
-    ("report", "Report", false, false),
-    ("membership", "Membership", false, false),
+/// Fields that share the buffer they are decoded from.
+const SHARED_BYTES: [&str; 4] = [
+    "Frame.body",
+    "HelloRequest.token_sha256",
+    "ForwardItem.proposal",
+    "ForwardAnswer.answer",
 ];
 
-fn main() {
-    let mut peer = Service::builder().name("Peer").package("confman.v1");
-    for (name, route_name, client_streams, server_streams) in PEER_METHODS {
-        peer = peer.method(method(name, route_name, *client_streams, *server_streams));
-    }
-    let bootstrap = Service::builder()
-        .name("Bootstrap")
-        .package("confman.v1")
-        .method(method("hello", "Hello", false, false));
-    Builder::new().compile(&[peer.build(), bootstrap.build()]);
+fn main() -> Result<(), Box<dyn Error>> {
+    println!("cargo::rerun-if-changed=store/proto/peer.proto");
+    prost_build::Config::new()
+        .bytes(SHARED_BYTES)
+        // It carries credentials, which its own `Debug` leaves out.
+        .skip_debug(["ForwardItem"])
+        .service_generator(Box::new(Services))
+        .compile_fds(protox::compile(["peer.proto"], ["store/proto"])?)?;
+    Ok(())
 }
 
-fn method(name: &str, route_name: &str, client_streams: bool, server_streams: bool) -> Method {
-    let mut builder = Method::builder()
-        .name(name)
-        .route_name(route_name)
-        .input_type("crate::raft::wire::Frame")
-        .output_type("crate::raft::wire::Frame")
-        .codec_path("tonic_prost::ProstCodec");
-    if client_streams {
-        builder = builder.client_streaming();
+/// Writes the client and the server of each service to a file of their own.
+struct Services;
+
+impl prost_build::ServiceGenerator for Services {
+    fn generate(&mut self, schema: prost_build::Service, _: &mut String) {
+        let mut service = Service::builder().name(schema.name).package(schema.package);
+        for rpc in schema.methods {
+            let mut method = Method::builder()
+                .name(rpc.name)
+                .route_name(rpc.proto_name)
+                .input_type(format!("crate::raft::wire::{}", rpc.input_type))
+                .output_type(format!("crate::raft::wire::{}", rpc.output_type))
+                .codec_path("tonic_prost::ProstCodec");
+            if rpc.client_streaming {
+                method = method.client_streaming();
+            }
+            if rpc.server_streaming {
+                method = method.server_streaming();
+            }
+            service = service.method(method.build());
+        }
+        Builder::new().compile(&[service.build()]);
     }
-    if server_streams {
-        builder = builder.server_streaming();
-    }
-    builder.build()
 }

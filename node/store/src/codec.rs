@@ -6,7 +6,7 @@
 //! | 1 | 2 | [`Kind`], little-endian |
 //! | 3 | 2 | lowest cluster version that may read it, little-endian |
 //! | 5 | 4 | CRC-32C of the five bytes before and of the body, little-endian |
-//! | 9 | … | body: one protobuf message, tags in the files under `codec/` |
+//! | 9 | … | body: one message of the schemas in `proto/` |
 //!
 //! Tags and kinds are never reused. A field that an older binary must not miss raises the record's cluster version.
 //! Openraft's types never reach the disk. The JSON of the domain does where it is hashed or written by people anyway: see
@@ -27,6 +27,10 @@ mod live;
 mod namespace;
 mod principal;
 mod proposal;
+#[allow(missing_docs, unreachable_pub, clippy::pedantic, reason = "generated")]
+mod proto {
+    include!(concat!(env!("OUT_DIR"), "/confman.storage.v1.rs"));
+}
 mod publish_request;
 mod put_entry;
 mod raft;

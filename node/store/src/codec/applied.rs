@@ -6,7 +6,7 @@ use confman_core::digest::Digest;
 use confman_core::proposal::Checkpoint;
 
 use super::field::{digest_bytes, optional_digest, required};
-use super::raft::{LogIdBody, StoredMembershipBody};
+use super::proto::AppliedBody;
 use super::{CodecError, Kind, Record};
 use crate::model::{LogId, Membership, NodeId, StoredMembership};
 use crate::replica_hash::ReplicaHash;
@@ -34,30 +34,6 @@ impl AppliedRow {
         self.removed.extend(removed);
         self.membership = StoredMembership::new(Some(log_id), membership);
     }
-}
-
-/// An [`AppliedRow`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AppliedBody {
-    #[prost(message, optional, tag = "1")]
-    last_applied: Option<LogIdBody>,
-    #[prost(message, optional, tag = "2")]
-    membership: Option<StoredMembershipBody>,
-    /// None is [`Digest::ZERO`].
-    #[prost(bytes = "vec", optional, tag = "3")]
-    rolling: Option<Vec<u8>>,
-    #[prost(uint64, optional, tag = "4")]
-    checkpoint_index: Option<u64>,
-    #[prost(bytes = "vec", optional, tag = "5")]
-    checkpoint_hash: Option<Vec<u8>>,
-    #[prost(string, tag = "6")]
-    rolling_version: String,
-    #[prost(string, tag = "7")]
-    checkpoint_version: String,
-    #[prost(uint64, repeated, tag = "8")]
-    removed: Vec<u64>,
-    #[prost(btree_map = "uint64, uint64", tag = "9")]
-    kept: BTreeMap<u64, u64>,
 }
 
 impl From<&AppliedRow> for AppliedBody {

@@ -4,10 +4,11 @@ use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, Audi
 use confman_core::publish_request::{Operation, RequestState};
 
 use super::field::{
-    PositionBody, Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, repeated, required, small,
-    tags, time,
+    Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, repeated, required, small, tags, time,
 };
-use super::principal::PrincipalBody;
+use super::proto::{
+    AuditActorBody, AuditChangeBody, AuditEventBody, AuditHeadBody, AuditResourceBody, AuditWorkflowBody,
+};
 use super::{CodecError, Kind, Record};
 
 tags!(
@@ -18,21 +19,6 @@ tags!(
     NamespaceDeleted = 16, EntryDescribed = 17, SchemaStored = 18, IdentityUpdated = 19, ApiKeyIssued = 20,
     ApiKeyRevoked = 21, RotationDue = 22, ClusterRecovered = 23, ClusterGoverned = 24,
 );
-
-/// An [`AuditActor`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AuditActorBody {
-    #[prost(message, optional, tag = "1")]
-    principal: Option<PrincipalBody>,
-    #[prost(string, optional, tag = "2")]
-    ip: Option<String>,
-    #[prost(message, repeated, tag = "3")]
-    groups: Vec<PrincipalBody>,
-    #[prost(string, optional, tag = "4")]
-    stamp_key_id: Option<String>,
-    #[prost(message, optional, tag = "5")]
-    login: Option<PrincipalBody>,
-}
 
 impl From<&AuditActor> for AuditActorBody {
     fn from(actor: &AuditActor) -> Self {
@@ -66,15 +52,6 @@ impl TryFrom<AuditActorBody> for AuditActor {
     }
 }
 
-/// An [`AuditResource`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AuditResourceBody {
-    #[prost(string, tag = "1")]
-    namespace: String,
-    #[prost(string, optional, tag = "2")]
-    key: Option<String>,
-}
-
 impl From<&AuditResource> for AuditResourceBody {
     fn from(resource: &AuditResource) -> Self {
         let AuditResource { namespace, key } = resource;
@@ -93,19 +70,6 @@ impl TryFrom<AuditResourceBody> for AuditResource {
             key: optional_id(body.key.as_deref(), "event.resource.key")?,
         })
     }
-}
-
-/// An [`AuditChange`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AuditChangeBody {
-    #[prost(uint64, optional, tag = "1")]
-    previous_version: Option<u64>,
-    #[prost(uint64, optional, tag = "2")]
-    new_version: Option<u64>,
-    #[prost(bytes = "vec", optional, tag = "3")]
-    previous_digest: Option<Vec<u8>>,
-    #[prost(bytes = "vec", optional, tag = "4")]
-    new_digest: Option<Vec<u8>>,
 }
 
 impl From<&AuditChange> for AuditChangeBody {
@@ -135,27 +99,6 @@ impl TryFrom<AuditChangeBody> for AuditChange {
             new_digest: optional_digest(body.new_digest.as_deref(), "event.change.newDigest")?,
         })
     }
-}
-
-/// An [`AuditWorkflow`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AuditWorkflowBody {
-    #[prost(string, tag = "1")]
-    request_id: String,
-    #[prost(uint32, tag = "2")]
-    state: u32,
-    #[prost(bytes = "vec", tag = "3")]
-    digest: Vec<u8>,
-    #[prost(uint32, optional, tag = "4")]
-    operation: Option<u32>,
-    #[prost(uint64, optional, tag = "5")]
-    base_version: Option<u64>,
-    #[prost(uint32, optional, tag = "6")]
-    required_approvals: Option<u32>,
-    #[prost(message, repeated, tag = "7")]
-    contributors: Vec<PrincipalBody>,
-    #[prost(uint64, optional, tag = "8")]
-    to_version: Option<u64>,
 }
 
 impl From<&AuditWorkflow> for AuditWorkflowBody {
@@ -200,37 +143,6 @@ impl TryFrom<AuditWorkflowBody> for AuditWorkflow {
             contributors: repeated(body.contributors)?,
         })
     }
-}
-
-/// An [`AuditEvent`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AuditEventBody {
-    #[prost(string, tag = "1")]
-    id: String,
-    #[prost(message, optional, tag = "2")]
-    position: Option<PositionBody>,
-    #[prost(uint32, tag = "3")]
-    seq: u32,
-    #[prost(int64, tag = "4")]
-    time: i64,
-    #[prost(uint32, tag = "5")]
-    action: u32,
-    #[prost(message, optional, tag = "6")]
-    actor: Option<AuditActorBody>,
-    #[prost(message, optional, tag = "7")]
-    resource: Option<AuditResourceBody>,
-    #[prost(message, optional, tag = "8")]
-    change: Option<AuditChangeBody>,
-    #[prost(message, optional, tag = "9")]
-    workflow: Option<AuditWorkflowBody>,
-    #[prost(string, optional, tag = "10")]
-    comment: Option<String>,
-    #[prost(string, optional, tag = "11")]
-    trace_id: Option<String>,
-    #[prost(bytes = "vec", tag = "12")]
-    previous_hash: Vec<u8>,
-    #[prost(bytes = "vec", tag = "13")]
-    hash: Vec<u8>,
 }
 
 impl Record for AuditEvent {
@@ -287,17 +199,6 @@ impl Record for AuditEvent {
             hash: digest(&body.hash, "event.hash")?,
         })
     }
-}
-
-/// An [`AuditHead`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AuditHeadBody {
-    #[prost(uint64, tag = "1")]
-    count: u64,
-    #[prost(bytes = "vec", tag = "2")]
-    hash: Vec<u8>,
-    #[prost(int64, tag = "3")]
-    time: i64,
 }
 
 impl Record for AuditHead {

@@ -4,37 +4,10 @@ use confman_core::cluster::{ClusterRecord, FIRST_VERSION, StampKey};
 use confman_core::identity::Identity;
 use confman_core::ids::{RequestId, Timestamp};
 
-use super::document::{DocumentBody, read_optional};
+use super::document::read_optional;
 use super::field::{digest_bytes, id, optional_digest, optional_id, parsed, time};
+use super::proto::{ClusterRecordBody, DocumentBody, NonceUseBody, StampKeyBody};
 use super::{CodecError, Kind, Record};
-
-/// A [`ClusterRecord`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ClusterRecordBody {
-    #[prost(string, tag = "1")]
-    cluster_id: String,
-    #[prost(string, tag = "2")]
-    kubernetes_namespace: String,
-    #[prost(string, tag = "3")]
-    name: String,
-    #[prost(int64, tag = "4")]
-    initialised_at: i64,
-    #[prost(message, optional, tag = "5")]
-    identity: Option<DocumentBody>,
-    #[prost(message, repeated, tag = "6")]
-    recoveries: Vec<DocumentBody>,
-    /// None is [`FIRST_VERSION`].
-    #[prost(uint32, optional, tag = "7")]
-    version: Option<u32>,
-    #[prost(message, optional, tag = "8")]
-    delegations: Option<DocumentBody>,
-    #[prost(bytes = "vec", optional, tag = "9")]
-    governance_stamp: Option<Vec<u8>>,
-    #[prost(string, optional, tag = "10")]
-    governance_request: Option<String>,
-    #[prost(int64, optional, tag = "11")]
-    identity_set_at: Option<i64>,
-}
 
 impl Record for ClusterRecord {
     const KIND: Kind = Kind::ClusterRecord;
@@ -110,17 +83,6 @@ impl Record for ClusterRecord {
     }
 }
 
-/// A [`StampKey`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct StampKeyBody {
-    #[prost(string, tag = "1")]
-    key_id: String,
-    #[prost(bytes = "vec", tag = "2")]
-    public_key: Vec<u8>,
-    #[prost(int64, tag = "3")]
-    not_after: i64,
-}
-
 impl From<&StampKey> for StampKeyBody {
     fn from(key: &StampKey) -> Self {
         let StampKey {
@@ -170,13 +132,6 @@ impl Record for StampKey {
 pub struct NonceUse {
     /// The request.
     pub request_id: RequestId,
-}
-
-/// A [`NonceUse`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct NonceUseBody {
-    #[prost(string, tag = "1")]
-    request_id: String,
 }
 
 impl Record for NonceUse {

@@ -7,37 +7,12 @@ use confman_core::proposal::{
 };
 
 use super::CodecError;
-use super::cluster::StampKeyBody;
-use super::document::{DocumentBody, read_optional};
+use super::document::read_optional;
 use super::field::{digest, digest_bytes, id, optional, repeated, required};
-use super::namespace::{ClaimBody, RetentionBody, SettingsBody, WorkflowBody};
-use super::principal::{ActorBody, PrincipalBody};
-use super::publish_request::RequestSpecBody;
-use super::stamp::{SignedGovernanceBody, SignedRequesterBody, SignedReviewBody};
-use super::verdict::VerdictBody;
-
-/// An [`InitialiseCluster`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct InitialiseClusterBody {
-    #[prost(string, tag = "1")]
-    cluster_id: String,
-    #[prost(string, tag = "2")]
-    kubernetes_namespace: String,
-    #[prost(string, tag = "3")]
-    name: String,
-    #[prost(message, repeated, tag = "4")]
-    root_admins: Vec<PrincipalBody>,
-    #[prost(message, optional, tag = "5")]
-    workflow: Option<WorkflowBody>,
-    #[prost(message, optional, tag = "6")]
-    stamp_key: Option<StampKeyBody>,
-    #[prost(message, optional, tag = "7")]
-    identity: Option<DocumentBody>,
-    #[prost(message, optional, tag = "8")]
-    delegations: Option<DocumentBody>,
-    #[prost(message, optional, tag = "9")]
-    history_retention: Option<RetentionBody>,
-}
+use super::proto::{
+    AuthenticatedReviewBody, DeclareNamespaceBody, DocumentBody, InitialiseClusterBody, ReleaseNamespaceBody,
+    ReviewRequestBody, SubmitRequestBody, VerdictBody, WithdrawRequestBody,
+};
 
 impl From<&InitialiseCluster> for InitialiseClusterBody {
     fn from(command: &InitialiseCluster) -> Self {
@@ -83,19 +58,6 @@ impl TryFrom<InitialiseClusterBody> for InitialiseCluster {
     }
 }
 
-/// A [`DeclareNamespace`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct DeclareNamespaceBody {
-    #[prost(message, optional, tag = "1")]
-    claim: Option<ClaimBody>,
-    #[prost(string, tag = "2")]
-    path: String,
-    #[prost(message, optional, tag = "3")]
-    settings: Option<SettingsBody>,
-    #[prost(message, optional, tag = "4")]
-    governance: Option<SignedGovernanceBody>,
-}
-
 impl From<&DeclareNamespace> for DeclareNamespaceBody {
     fn from(command: &DeclareNamespace) -> Self {
         let DeclareNamespace {
@@ -125,15 +87,6 @@ impl TryFrom<DeclareNamespaceBody> for DeclareNamespace {
     }
 }
 
-/// A [`ReleaseNamespace`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ReleaseNamespaceBody {
-    #[prost(string, tag = "1")]
-    path: String,
-    #[prost(message, optional, tag = "2")]
-    claim: Option<ClaimBody>,
-}
-
 impl From<&ReleaseNamespace> for ReleaseNamespaceBody {
     fn from(command: &ReleaseNamespace) -> Self {
         let ReleaseNamespace { path, claim } = command;
@@ -152,19 +105,6 @@ impl TryFrom<ReleaseNamespaceBody> for ReleaseNamespace {
             claim: required(body.claim, "release.claim")?.into(),
         })
     }
-}
-
-/// A [`SubmitRequest`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct SubmitRequestBody {
-    #[prost(string, tag = "1")]
-    request_id: String,
-    #[prost(message, optional, tag = "2")]
-    spec: Option<RequestSpecBody>,
-    #[prost(message, optional, tag = "3")]
-    requester: Option<SignedRequesterBody>,
-    #[prost(message, optional, tag = "4")]
-    verdict: Option<VerdictBody>,
 }
 
 impl From<&SubmitRequest> for SubmitRequestBody {
@@ -196,17 +136,6 @@ impl TryFrom<SubmitRequestBody> for SubmitRequest {
     }
 }
 
-/// An [`AuthenticatedReview`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AuthenticatedReviewBody {
-    #[prost(message, optional, tag = "1")]
-    actor: Option<ActorBody>,
-    #[prost(bytes = "vec", tag = "2")]
-    digest: Vec<u8>,
-    #[prost(string, optional, tag = "3")]
-    comment: Option<String>,
-}
-
 impl From<&AuthenticatedReview> for AuthenticatedReviewBody {
     fn from(review: &AuthenticatedReview) -> Self {
         let AuthenticatedReview { actor, digest, comment } = review;
@@ -227,19 +156,6 @@ impl TryFrom<AuthenticatedReviewBody> for AuthenticatedReview {
             comment: body.comment,
         })
     }
-}
-
-/// A [`ReviewRequest`]. Exactly one of `stamped` and `authenticated` is set.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ReviewRequestBody {
-    #[prost(string, tag = "1")]
-    request_id: String,
-    #[prost(message, optional, tag = "2")]
-    stamped: Option<SignedReviewBody>,
-    #[prost(message, optional, tag = "3")]
-    authenticated: Option<AuthenticatedReviewBody>,
-    #[prost(message, optional, tag = "4")]
-    verdict: Option<VerdictBody>,
 }
 
 impl From<&ReviewRequest> for ReviewRequestBody {
@@ -281,19 +197,6 @@ impl TryFrom<ReviewRequestBody> for ReviewRequest {
             verdict: optional(body.verdict)?,
         })
     }
-}
-
-/// A [`WithdrawRequest`]. Exactly one of the causes is set.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct WithdrawRequestBody {
-    #[prost(string, tag = "1")]
-    request_id: String,
-    #[prost(message, optional, tag = "2")]
-    by_requester: Option<SignedReviewBody>,
-    #[prost(bool, tag = "3")]
-    object_deleted: bool,
-    #[prost(message, optional, tag = "4")]
-    by_actor: Option<AuthenticatedReviewBody>,
 }
 
 impl From<&WithdrawRequest> for WithdrawRequestBody {

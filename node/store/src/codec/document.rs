@@ -7,13 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::CodecError;
-
-/// One such value.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct DocumentBody {
-    #[prost(string, tag = "1")]
-    json: String,
-}
+use super::proto::DocumentBody;
 
 impl DocumentBody {
     /// The body of `value`.

@@ -3,37 +3,14 @@
 use confman_core::entry::{ConfigEntry, EntryMeta, Version};
 use confman_core::value::{ConfigValue, Protection, ValueType};
 
-use super::document::{DocumentBody, read_optional};
+use super::document::read_optional;
 use super::field::{
-    PositionBody, Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, parsed, repeated, required,
-    tags, time,
+    Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, parsed, repeated, required, tags, time,
 };
-use super::principal::PrincipalBody;
+use super::proto::{ConfigEntryBody, DocumentBody, ProtectionBody, ValueBody, VersionBody};
 use super::{CodecError, Kind, Record};
 
 tags!(ValueType, "value type": String = 1, Number = 2, Boolean = 3, Null = 4, Json = 5, Binary = 6, SecretRef = 7);
-
-/// A [`ConfigValue`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ValueBody {
-    #[prost(uint32, tag = "1")]
-    value_type: u32,
-    #[prost(bytes = "vec", tag = "2")]
-    canonical: Vec<u8>,
-    #[prost(message, optional, tag = "3")]
-    protection: Option<ProtectionBody>,
-}
-
-/// A [`Protection`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ProtectionBody {
-    #[prost(string, tag = "1")]
-    key_id: String,
-    #[prost(bytes = "vec", tag = "2")]
-    digest: Vec<u8>,
-    #[prost(bool, tag = "3")]
-    is_sealed: bool,
-}
 
 impl From<&Protection> for ProtectionBody {
     fn from(protection: &Protection) -> Self {
@@ -84,25 +61,6 @@ impl TryFrom<ValueBody> for ConfigValue {
     }
 }
 
-/// A [`ConfigEntry`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ConfigEntryBody {
-    #[prost(string, tag = "1")]
-    namespace: String,
-    #[prost(string, tag = "2")]
-    key: String,
-    #[prost(uint64, optional, tag = "3")]
-    live: Option<u64>,
-    #[prost(uint64, tag = "4")]
-    last_version: u64,
-    #[prost(uint64, tag = "5")]
-    oldest_version: u64,
-    #[prost(message, optional, tag = "6")]
-    meta: Option<DocumentBody>,
-    #[prost(uint64, tag = "7")]
-    rotation_noted: u64,
-}
-
 impl Record for ConfigEntry {
     const KIND: Kind = Kind::ConfigEntry;
     type Body = ConfigEntryBody;
@@ -148,35 +106,6 @@ impl Record for ConfigEntry {
             rotation_noted,
         })
     }
-}
-
-/// A [`Version`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct VersionBody {
-    #[prost(string, tag = "1")]
-    namespace: String,
-    #[prost(string, tag = "2")]
-    key: String,
-    #[prost(uint64, tag = "3")]
-    number: u64,
-    #[prost(message, optional, tag = "4")]
-    value: Option<ValueBody>,
-    #[prost(bytes = "vec", optional, tag = "5")]
-    digest: Option<Vec<u8>>,
-    #[prost(int64, tag = "6")]
-    published_at: i64,
-    #[prost(message, optional, tag = "7")]
-    published_by: Option<PrincipalBody>,
-    #[prost(string, optional, tag = "8")]
-    request_id: Option<String>,
-    #[prost(message, repeated, tag = "9")]
-    approvers: Vec<PrincipalBody>,
-    #[prost(message, optional, tag = "10")]
-    position: Option<PositionBody>,
-    #[prost(bool, tag = "11")]
-    is_sensitive: bool,
-    #[prost(uint64, optional, tag = "12")]
-    schema_revision: Option<u64>,
 }
 
 impl From<&Version> for VersionBody {

@@ -4,6 +4,7 @@ use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, ConfigKey, IdError, LogPosition, NamespacePath, RequestId, Timestamp};
 
 use super::CodecError;
+use super::proto::PositionBody;
 
 /// The content of a message field that must be there.
 pub(super) fn required<T>(value: Option<T>, field: &'static str) -> Result<T, CodecError> {
@@ -87,15 +88,6 @@ pub(super) fn time(millis: i64) -> Timestamp {
 /// A `u8` field, which protobuf carries as `u32`.
 pub(super) fn small(value: u32, field: &'static str) -> Result<u8, CodecError> {
     parsed(u8::try_from(value), field)
-}
-
-/// A place in the log.
-#[derive(Clone, Copy, PartialEq, prost::Message)]
-pub struct PositionBody {
-    #[prost(uint64, tag = "1")]
-    pub(super) term: u64,
-    #[prost(uint64, tag = "2")]
-    pub(super) index: u64,
 }
 
 impl From<LogPosition> for PositionBody {

@@ -1,20 +1,9 @@
 //! The small files beside the databases as messages: identity, snapshot manifest.
 
-use super::applied::AppliedBody;
 use super::field::{optional_id, required};
+use super::proto::{IdentityBody, SnapshotFileBody, SnapshotManifestBody};
 use super::{AppliedRow, CodecError, Kind, Record};
 use crate::model::{Identity, SnapshotFile, SnapshotManifest, SnapshotMeta};
-
-/// An [`Identity`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct IdentityBody {
-    #[prost(uint64, tag = "1")]
-    node_id: u64,
-    #[prost(uint64, tag = "2")]
-    incarnation: u64,
-    #[prost(string, optional, tag = "3")]
-    cluster_id: Option<String>,
-}
 
 impl Record for Identity {
     const KIND: Kind = Kind::Identity;
@@ -45,26 +34,6 @@ impl Record for Identity {
             cluster_id: optional_id(cluster_id.as_deref(), "identity.clusterId")?,
         })
     }
-}
-
-/// A [`SnapshotFile`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct SnapshotFileBody {
-    #[prost(string, tag = "1")]
-    name: String,
-    #[prost(uint64, tag = "2")]
-    length: u64,
-    #[prost(fixed32, tag = "3")]
-    crc32c: u32,
-}
-
-/// A [`SnapshotManifest`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct SnapshotManifestBody {
-    #[prost(message, optional, tag = "1")]
-    applied: Option<AppliedBody>,
-    #[prost(message, repeated, tag = "2")]
-    files: Vec<SnapshotFileBody>,
 }
 
 impl Record for SnapshotManifest {

@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use confman_core::entry::{Version, VersionHead};
 
-use super::entry::VersionBody;
-use super::field::{PositionBody, digest_bytes, optional_digest, required};
+use super::field::{digest_bytes, optional_digest, required};
+use super::proto::{InlineLiveRowBody, LiveRowBody, LiveRowHeadBody, VersionHeadBody};
 use super::{CodecError, HEADER_BYTES, Kind, Record};
 
 /// The row that a read of a live value needs: the version itself, or where to find a large one.
@@ -14,15 +14,6 @@ pub enum LiveRow {
     Inline(Box<Version>),
     /// A large value: the number of its version in the history.
     Stored(u64),
-}
-
-/// A [`LiveRow`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct LiveRowBody {
-    #[prost(message, optional, tag = "1")]
-    inline: Option<VersionBody>,
-    #[prost(uint64, optional, tag = "2")]
-    stored: Option<u64>,
 }
 
 impl Record for LiveRow {
@@ -60,13 +51,6 @@ impl InlineLiveRow {
     }
 }
 
-/// A [`LiveRowBody`]: a message and its bytes look the same.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct InlineLiveRowBody {
-    #[prost(bytes = "bytes", optional, tag = "1")]
-    inline: Option<Bytes>,
-}
-
 impl Record for InlineLiveRow {
     const KIND: Kind = Kind::LiveRow;
     type Body = InlineLiveRowBody;
@@ -80,17 +64,6 @@ impl Record for InlineLiveRow {
     fn from_body(body: InlineLiveRowBody) -> Result<Self, CodecError> {
         Ok(Self(required(body.inline, "live.inline")?))
     }
-}
-
-/// A [`VersionHead`]: fields of a `VersionBody`. The others, the value among them, are passed over.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct VersionHeadBody {
-    #[prost(uint64, tag = "3")]
-    number: u64,
-    #[prost(bytes = "vec", optional, tag = "5")]
-    digest: Option<Vec<u8>>,
-    #[prost(message, optional, tag = "10")]
-    position: Option<PositionBody>,
 }
 
 impl Record for VersionHead {
@@ -126,15 +99,6 @@ pub enum LiveRowHead {
     Inline(VersionHead),
     /// Of a large value: the number of its version in the history.
     Stored(u64),
-}
-
-/// A [`LiveRowHead`]: a [`LiveRowBody`] with as much of its version.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct LiveRowHeadBody {
-    #[prost(message, optional, tag = "1")]
-    inline: Option<VersionHeadBody>,
-    #[prost(uint64, optional, tag = "2")]
-    stored: Option<u64>,
 }
 
 impl LiveRowHead {

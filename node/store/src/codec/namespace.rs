@@ -7,33 +7,18 @@ use confman_core::namespace::{
     Workflow,
 };
 
-use super::document::{DocumentBody, read_optional};
+use super::document::read_optional;
 use super::field::{
     Tagged, digest_bytes, id, optional, optional_digest, optional_id, repeated, required, small, tags, time,
 };
-use super::principal::PrincipalBody;
+use super::proto::{
+    ChannelsBody, ClaimBody, ClaimedPathBody, ConfigNamespaceBody, DocumentBody, GovernanceBody, RetentionBody,
+    RoleBody, SettingsBody, WorkflowBody,
+};
 use super::{CodecError, Kind, Record};
 
 tags!(PublishMode, "publish mode": Automatic = 1, Manual = 2);
 tags!(RollbackMode, "rollback mode": Instant = 1, Reviewed = 2);
-
-/// [`Channels`].
-#[derive(Clone, Copy, PartialEq, prost::Message)]
-pub(super) struct ChannelsBody {
-    #[prost(bool, tag = "1")]
-    kubernetes: bool,
-    #[prost(bool, tag = "2")]
-    http: bool,
-}
-
-/// A [`HistoryRetention`].
-#[derive(Clone, Copy, PartialEq, prost::Message)]
-pub(super) struct RetentionBody {
-    #[prost(uint32, tag = "1")]
-    versions: u32,
-    #[prost(uint32, tag = "2")]
-    days: u32,
-}
 
 impl From<HistoryRetention> for RetentionBody {
     fn from(HistoryRetention { versions, days }: HistoryRetention) -> Self {
@@ -45,21 +30,6 @@ impl From<RetentionBody> for HistoryRetention {
     fn from(RetentionBody { versions, days }: RetentionBody) -> Self {
         Self { versions, days }
     }
-}
-
-/// A [`Workflow`].
-#[derive(Clone, Copy, PartialEq, prost::Message)]
-pub struct WorkflowBody {
-    #[prost(bool, tag = "1")]
-    require_approval: bool,
-    #[prost(uint32, tag = "2")]
-    min_approvers: u32,
-    #[prost(uint32, optional, tag = "3")]
-    publish: Option<u32>,
-    #[prost(uint32, optional, tag = "4")]
-    rollback: Option<u32>,
-    #[prost(message, optional, tag = "5")]
-    channels: Option<ChannelsBody>,
 }
 
 impl From<Workflow> for WorkflowBody {
@@ -101,17 +71,6 @@ impl TryFrom<WorkflowBody> for Workflow {
     }
 }
 
-/// A [`Claim`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ClaimBody {
-    #[prost(string, tag = "1")]
-    kubernetes_namespace: String,
-    #[prost(string, tag = "2")]
-    name: String,
-    #[prost(string, tag = "3")]
-    uid: String,
-}
-
 impl From<&Claim> for ClaimBody {
     fn from(claim: &Claim) -> Self {
         let Claim {
@@ -140,34 +99,6 @@ impl From<ClaimBody> for Claim {
             uid,
         }
     }
-}
-
-/// Who holds one role.
-#[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct RoleBody {
-    #[prost(uint32, tag = "1")]
-    role: u32,
-    #[prost(message, repeated, tag = "2")]
-    subjects: Vec<PrincipalBody>,
-}
-
-/// A [`Governance`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct GovernanceBody {
-    #[prost(string, optional, tag = "1")]
-    owner: Option<String>,
-    #[prost(bool, tag = "2")]
-    inherit: bool,
-    #[prost(message, repeated, tag = "3")]
-    roles: Vec<RoleBody>,
-    #[prost(message, optional, tag = "4")]
-    workflow: Option<WorkflowBody>,
-    #[prost(message, optional, tag = "5")]
-    schema: Option<DocumentBody>,
-    #[prost(message, optional, tag = "6")]
-    history_retention: Option<RetentionBody>,
-    #[prost(bool, tag = "7")]
-    goes_with_object: bool,
 }
 
 impl From<&Governance> for GovernanceBody {
@@ -224,21 +155,6 @@ impl TryFrom<GovernanceBody> for Governance {
     }
 }
 
-/// [`NamespaceSettings`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct SettingsBody {
-    #[prost(string, optional, tag = "1")]
-    display_name: Option<String>,
-    #[prost(string, optional, tag = "2")]
-    description: Option<String>,
-    #[prost(message, optional, tag = "3")]
-    governance: Option<GovernanceBody>,
-    #[prost(btree_map = "string, string", tag = "4")]
-    labels: std::collections::BTreeMap<String, String>,
-    #[prost(message, repeated, tag = "5")]
-    webhooks: Vec<DocumentBody>,
-}
-
 impl From<&NamespaceSettings> for SettingsBody {
     fn from(settings: &NamespaceSettings) -> Self {
         let NamespaceSettings {
@@ -277,31 +193,6 @@ impl TryFrom<SettingsBody> for NamespaceSettings {
             governance: required(governance, "settings.governance")?.try_into()?,
         })
     }
-}
-
-/// A [`ConfigNamespace`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ConfigNamespaceBody {
-    #[prost(string, tag = "1")]
-    path: String,
-    #[prost(message, optional, tag = "2")]
-    claim: Option<ClaimBody>,
-    #[prost(message, optional, tag = "3")]
-    settings: Option<SettingsBody>,
-    #[prost(bytes = "vec", optional, tag = "4")]
-    governance_stamp: Option<Vec<u8>>,
-    #[prost(int64, tag = "5")]
-    created_at: i64,
-    #[prost(message, optional, tag = "6")]
-    created_by: Option<PrincipalBody>,
-    #[prost(int64, tag = "7")]
-    updated_at: i64,
-    #[prost(message, optional, tag = "8")]
-    updated_by: Option<PrincipalBody>,
-    #[prost(uint64, tag = "9")]
-    revision: u64,
-    #[prost(string, optional, tag = "10")]
-    governance_request: Option<String>,
 }
 
 impl Record for ConfigNamespace {
@@ -356,13 +247,6 @@ impl Record for ConfigNamespace {
 pub struct ClaimedPath {
     /// The path.
     pub path: NamespacePath,
-}
-
-/// A [`ClaimedPath`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ClaimedPathBody {
-    #[prost(string, tag = "1")]
-    path: String,
 }
 
 impl Record for ClaimedPath {

@@ -5,20 +5,10 @@ use confman_core::principal::{Actor, Principal, PrincipalKind};
 
 use super::CodecError;
 use super::field::{Tagged, repeated, required, tags};
+use super::proto::{ActorBody, PrincipalBody};
 
 tags!(PrincipalKind, "principal kind": User = 1, Group = 2, ServiceAccount = 3, ApiKey = 4);
 tags!(Role, "role": Viewer = 1, Editor = 2, Publisher = 3, Admin = 4);
-
-/// A [`Principal`], field by field: its text form drops the realm of service accounts.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct PrincipalBody {
-    #[prost(uint32, tag = "1")]
-    kind: u32,
-    #[prost(string, tag = "2")]
-    realm: String,
-    #[prost(string, tag = "3")]
-    name: String,
-}
 
 impl From<&Principal> for PrincipalBody {
     fn from(principal: &Principal) -> Self {
@@ -41,17 +31,6 @@ impl TryFrom<PrincipalBody> for Principal {
             name,
         })
     }
-}
-
-/// An [`Actor`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct ActorBody {
-    #[prost(message, optional, tag = "1")]
-    principal: Option<PrincipalBody>,
-    #[prost(message, repeated, tag = "2")]
-    groups: Vec<PrincipalBody>,
-    #[prost(string, optional, tag = "3")]
-    ip: Option<String>,
 }
 
 impl From<&Actor> for ActorBody {

@@ -5,13 +5,11 @@ use confman_core::publish_request::{
     GovernanceChange, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step, StepKind, Subject,
 };
 
-use super::document::{DocumentBody, read_optional};
-use super::entry::ValueBody;
+use super::document::read_optional;
 use super::field::{
-    PositionBody, Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, repeated, required, small,
-    tags, time,
+    Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, repeated, required, small, tags, time,
 };
-use super::principal::PrincipalBody;
+use super::proto::{AppliedSpecBody, DocumentBody, PublishRequestBody, RequestObjectBody, RequestSpecBody, StepBody};
 use super::{CodecError, Kind, Record};
 
 tags!(Operation, "operation": Put = 1, Delete = 2, Rollback = 3, Govern = 4);
@@ -23,29 +21,6 @@ tags!(
     StepKind, "step kind":
     Submitted = 1, Approved = 2, Rejected = 3, Withdrawn = 4, Published = 5, Superseded = 6,
 );
-
-/// A [`RequestSpec`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct RequestSpecBody {
-    #[prost(string, tag = "1")]
-    namespace_ref: String,
-    #[prost(string, tag = "2")]
-    key: String,
-    #[prost(uint32, tag = "3")]
-    operation: u32,
-    #[prost(message, optional, tag = "4")]
-    value: Option<ValueBody>,
-    #[prost(uint64, optional, tag = "5")]
-    expected_version: Option<u64>,
-    #[prost(string, optional, tag = "6")]
-    reason: Option<String>,
-    #[prost(string, repeated, tag = "7")]
-    on_behalf_of: Vec<String>,
-    #[prost(uint64, optional, tag = "8")]
-    to_version: Option<u64>,
-    #[prost(bytes = "vec", optional, tag = "9")]
-    draft: Option<Vec<u8>>,
-}
 
 impl From<&RequestSpec> for RequestSpecBody {
     fn from(spec: &RequestSpec) -> Self {
@@ -91,25 +66,6 @@ impl TryFrom<RequestSpecBody> for RequestSpec {
     }
 }
 
-/// A [`Step`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct StepBody {
-    #[prost(uint32, tag = "1")]
-    kind: u32,
-    #[prost(message, optional, tag = "2")]
-    actor: Option<PrincipalBody>,
-    #[prost(int64, tag = "3")]
-    at: i64,
-    #[prost(message, optional, tag = "4")]
-    position: Option<PositionBody>,
-    #[prost(string, optional, tag = "5")]
-    comment: Option<String>,
-    #[prost(message, repeated, tag = "6")]
-    groups: Vec<PrincipalBody>,
-    #[prost(message, optional, tag = "7")]
-    login: Option<PrincipalBody>,
-}
-
 impl From<&Step> for StepBody {
     fn from(step: &Step) -> Self {
         let Step {
@@ -148,17 +104,6 @@ impl TryFrom<StepBody> for Step {
     }
 }
 
-/// A [`RequestObject`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct RequestObjectBody {
-    #[prost(string, tag = "1")]
-    kubernetes_namespace: String,
-    #[prost(string, tag = "2")]
-    name: String,
-    #[prost(string, tag = "3")]
-    requested_by_username: String,
-}
-
 impl From<&RequestObject> for RequestObjectBody {
     fn from(object: &RequestObject) -> Self {
         let RequestObject {
@@ -187,47 +132,6 @@ impl From<RequestObjectBody> for RequestObject {
             requested_by_username,
         }
     }
-}
-
-/// A [`PublishRequest`]. Exactly one of `spec` and `governance` is set.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct PublishRequestBody {
-    #[prost(string, tag = "1")]
-    id: String,
-    #[prost(message, optional, tag = "2")]
-    object: Option<RequestObjectBody>,
-    #[prost(string, tag = "4")]
-    namespace: String,
-    #[prost(message, optional, tag = "5")]
-    spec: Option<RequestSpecBody>,
-    #[prost(bytes = "vec", tag = "6")]
-    spec_digest: Vec<u8>,
-    #[prost(bytes = "vec", tag = "7")]
-    digest: Vec<u8>,
-    #[prost(uint64, tag = "8")]
-    base_version: u64,
-    #[prost(message, optional, tag = "10")]
-    requested_by: Option<PrincipalBody>,
-    #[prost(uint32, tag = "11")]
-    required_approvals: u32,
-    #[prost(uint32, tag = "12")]
-    state: u32,
-    #[prost(message, repeated, tag = "13")]
-    steps: Vec<StepBody>,
-    #[prost(uint64, optional, tag = "14")]
-    published_version: Option<u64>,
-    #[prost(message, optional, tag = "15")]
-    governance: Option<DocumentBody>,
-    #[prost(message, repeated, tag = "16")]
-    contributors: Vec<PrincipalBody>,
-    #[prost(string, optional, tag = "17")]
-    resubmits: Option<String>,
-    #[prost(bool, tag = "18")]
-    is_sensitive: bool,
-    #[prost(message, optional, tag = "19")]
-    value: Option<ValueBody>,
-    #[prost(bool, tag = "20")]
-    waits_for_publisher: bool,
 }
 
 impl Record for PublishRequest {
@@ -313,13 +217,6 @@ impl Record for PublishRequest {
 pub struct AppliedSpec {
     /// The request.
     pub request_id: RequestId,
-}
-
-/// An [`AppliedSpec`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AppliedSpecBody {
-    #[prost(string, tag = "1")]
-    request_id: String,
 }
 
 impl Record for AppliedSpec {

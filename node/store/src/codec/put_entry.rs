@@ -3,29 +3,8 @@
 use confman_core::proposal::{Precondition, PutEntry};
 
 use super::CodecError;
-use super::entry::ValueBody;
 use super::field::{digest_bytes, id, optional, optional_digest, required};
-use super::principal::ActorBody;
-use super::verdict::VerdictBody;
-
-/// A [`PutEntry`]. `expected` is one of the constants below.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct PutEntryBody {
-    #[prost(message, optional, tag = "1")]
-    actor: Option<ActorBody>,
-    #[prost(string, tag = "2")]
-    namespace: String,
-    #[prost(string, tag = "3")]
-    key: String,
-    #[prost(message, optional, tag = "4")]
-    value: Option<ValueBody>,
-    #[prost(bytes = "vec", optional, tag = "5")]
-    expected_digest: Option<Vec<u8>>,
-    #[prost(uint32, tag = "6")]
-    expected: u32,
-    #[prost(message, optional, tag = "7")]
-    verdict: Option<VerdictBody>,
-}
+use super::proto::{PutEntryBody, VerdictBody};
 
 const EXPECT_ANY: u32 = 1;
 const EXPECT_PRESENT: u32 = 2;

@@ -2,25 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
 use openraft::EntryPayload;
 
 use super::field::{parsed, required};
+use super::proto::entry_body::Payload as PayloadBody;
+use super::proto::{
+    EntryBody, FloorBody, LogIdBody, MemberBody, MembershipBody, StoredMembershipBody, VoteBody, VotersBody,
+};
 use super::{CodecError, Kind, Record};
 use crate::model::{
     CommittedLeaderId, EncodedProposal, Entry, LeaderId, LogId, Member, Membership, StoredMembership, Vote,
 };
-
-/// A [`LogId`] with the whole leader id, because terms alone do not tell leaders apart.
-#[derive(Clone, Copy, PartialEq, prost::Message)]
-pub struct LogIdBody {
-    #[prost(uint64, tag = "1")]
-    term: u64,
-    #[prost(uint64, tag = "2")]
-    node_id: u64,
-    #[prost(uint64, tag = "3")]
-    index: u64,
-}
 
 impl From<&LogId> for LogIdBody {
     fn from(log_id: &LogId) -> Self {
@@ -55,17 +47,6 @@ impl Record for LogId {
     fn from_body(body: LogIdBody) -> Result<Self, CodecError> {
         Ok(body.into())
     }
-}
-
-/// A [`Vote`].
-#[derive(Clone, Copy, PartialEq, prost::Message)]
-pub struct VoteBody {
-    #[prost(uint64, tag = "1")]
-    term: u64,
-    #[prost(uint64, tag = "2")]
-    node_id: u64,
-    #[prost(bool, tag = "3")]
-    committed: bool,
 }
 
 impl From<&Vote> for VoteBody {
@@ -107,31 +88,6 @@ impl Record for Vote {
     }
 }
 
-/// One set of voters.
-#[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct VotersBody {
-    #[prost(uint64, repeated, tag = "1")]
-    node_ids: Vec<u64>,
-}
-
-/// One member, voter or learner.
-#[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct MemberBody {
-    #[prost(uint64, tag = "1")]
-    node_id: u64,
-    #[prost(string, tag = "2")]
-    address: String,
-}
-
-/// A [`Membership`]: one set of voters, or two while it changes.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct MembershipBody {
-    #[prost(message, repeated, tag = "1")]
-    configs: Vec<VotersBody>,
-    #[prost(message, repeated, tag = "2")]
-    members: Vec<MemberBody>,
-}
-
 impl From<&Membership> for MembershipBody {
     fn from(membership: &Membership) -> Self {
         let configs = membership.get_joint_config().iter().map(|voters| VotersBody {
@@ -164,15 +120,6 @@ impl TryFrom<MembershipBody> for Membership {
     }
 }
 
-/// A [`StoredMembership`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct StoredMembershipBody {
-    #[prost(message, optional, tag = "1")]
-    log_id: Option<LogIdBody>,
-    #[prost(message, optional, tag = "2")]
-    membership: Option<MembershipBody>,
-}
-
 impl From<&StoredMembership> for StoredMembershipBody {
     fn from(stored: &StoredMembership) -> Self {
         Self {
@@ -189,29 +136,6 @@ impl TryFrom<StoredMembershipBody> for StoredMembership {
         let membership = required(membership, "membership")?.try_into()?;
         Ok(Self::new(log_id.map(Into::into), membership))
     }
-}
-
-/// An [`Entry`]. The proposal keeps its own envelope, so that its bytes are never made anew.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct EntryBody {
-    #[prost(message, optional, tag = "1")]
-    log_id: Option<LogIdBody>,
-    #[prost(oneof = "PayloadBody", tags = "2, 3, 4")]
-    payload: Option<PayloadBody>,
-}
-
-/// Payload of an [`Entry`].
-#[derive(Clone, PartialEq, prost::Oneof)]
-pub(super) enum PayloadBody {
-    /// A blank entry, written by a new leader.
-    #[prost(bool, tag = "2")]
-    Blank(bool),
-    /// An encoded proposal.
-    #[prost(bytes = "bytes", tag = "3")]
-    Normal(Bytes),
-    /// A membership.
-    #[prost(message, tag = "4")]
-    Membership(MembershipBody),
 }
 
 impl From<&Entry> for EntryBody {
@@ -273,17 +197,6 @@ pub struct FloorRecord {
     pub last: Option<LogId>,
     /// Last vote given.
     pub vote: Option<Vote>,
-}
-
-/// A [`FloorRecord`].
-#[derive(Clone, Copy, PartialEq, prost::Message)]
-pub struct FloorBody {
-    #[prost(uint64, tag = "1")]
-    sequence: u64,
-    #[prost(message, optional, tag = "2")]
-    last: Option<LogIdBody>,
-    #[prost(message, optional, tag = "3")]
-    vote: Option<VoteBody>,
 }
 
 impl Record for FloorRecord {

@@ -6,7 +6,7 @@ use confman_core::idempotency::IdempotencyRecord;
 use confman_core::state::StoredSchema;
 use confman_core::webhook::{Delivery, TargetHealth};
 
-use super::document::DocumentBody;
+use super::proto::{DocumentBody, RevisionBody};
 use super::{CodecError, Kind, Record};
 
 macro_rules! documents {
@@ -37,13 +37,6 @@ documents! {
 /// A number that only grows: the content revision of a namespace, the last revision of a schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Revision(pub u64);
-
-/// A [`Revision`].
-#[derive(Clone, Copy, PartialEq, prost::Message)]
-pub struct RevisionBody {
-    #[prost(uint64, tag = "1")]
-    number: u64,
-}
 
 impl Record for Revision {
     const KIND: Kind = Kind::Revision;

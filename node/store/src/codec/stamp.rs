@@ -6,21 +6,10 @@ use confman_core::stamp::{
 };
 
 use super::CodecError;
-use super::cluster::StampKeyBody;
 use super::field::{Tagged, digest, digest_bytes, id, optional_digest, required, tags, time};
+use super::proto::{SignedGovernanceBody, SignedRequesterBody, SignedReviewBody, SignedStampKeyBody, StampedUserBody};
 
 tags!(Decision, "decision": Approve = 1, Reject = 2, Withdraw = 3, Publish = 4);
-
-/// A [`StampedUser`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct StampedUserBody {
-    #[prost(string, tag = "1")]
-    username: String,
-    #[prost(string, optional, tag = "2")]
-    uid: Option<String>,
-    #[prost(string, repeated, tag = "3")]
-    groups: Vec<String>,
-}
 
 impl From<&StampedUser> for StampedUserBody {
     fn from(user: &StampedUser) -> Self {
@@ -38,29 +27,6 @@ impl From<StampedUserBody> for StampedUser {
         let StampedUserBody { username, uid, groups } = body;
         Self { username, uid, groups }
     }
-}
-
-/// A signed [`RequesterStatement`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct SignedRequesterBody {
-    #[prost(string, tag = "1")]
-    key_id: String,
-    #[prost(bytes = "vec", tag = "2")]
-    signature: Vec<u8>,
-    #[prost(string, tag = "3")]
-    cluster_id: String,
-    #[prost(string, tag = "4")]
-    kubernetes_namespace: String,
-    #[prost(string, tag = "5")]
-    name: String,
-    #[prost(bytes = "vec", tag = "6")]
-    spec_digest: Vec<u8>,
-    #[prost(message, optional, tag = "7")]
-    user: Option<StampedUserBody>,
-    #[prost(string, tag = "8")]
-    nonce: String,
-    #[prost(int64, tag = "9")]
-    time: i64,
 }
 
 impl From<&Signed<RequesterStatement>> for SignedRequesterBody {
@@ -110,31 +76,6 @@ impl TryFrom<SignedRequesterBody> for Signed<RequesterStatement> {
             signature: body.signature,
         })
     }
-}
-
-/// A signed [`ReviewStatement`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct SignedReviewBody {
-    #[prost(string, tag = "1")]
-    key_id: String,
-    #[prost(bytes = "vec", tag = "2")]
-    signature: Vec<u8>,
-    #[prost(string, tag = "3")]
-    cluster_id: String,
-    #[prost(string, tag = "4")]
-    object_uid: String,
-    #[prost(string, tag = "5")]
-    requester: String,
-    #[prost(bytes = "vec", tag = "6")]
-    digest: Vec<u8>,
-    #[prost(message, optional, tag = "7")]
-    user: Option<StampedUserBody>,
-    #[prost(uint32, tag = "8")]
-    decision: u32,
-    #[prost(string, optional, tag = "9")]
-    comment: Option<String>,
-    #[prost(int64, tag = "10")]
-    time: i64,
 }
 
 impl From<&Signed<ReviewStatement>> for SignedReviewBody {
@@ -189,31 +130,6 @@ impl TryFrom<SignedReviewBody> for Signed<ReviewStatement> {
     }
 }
 
-/// A signed [`GovernanceStatement`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct SignedGovernanceBody {
-    #[prost(string, tag = "1")]
-    key_id: String,
-    #[prost(bytes = "vec", tag = "2")]
-    signature: Vec<u8>,
-    #[prost(string, tag = "3")]
-    cluster_id: String,
-    #[prost(string, tag = "4")]
-    kubernetes_namespace: String,
-    #[prost(string, tag = "5")]
-    name: String,
-    #[prost(string, tag = "6")]
-    path: String,
-    #[prost(bytes = "vec", tag = "7")]
-    governance_digest: Vec<u8>,
-    #[prost(bytes = "vec", optional, tag = "8")]
-    previous: Option<Vec<u8>>,
-    #[prost(message, optional, tag = "9")]
-    user: Option<StampedUserBody>,
-    #[prost(int64, tag = "10")]
-    time: i64,
-}
-
 impl From<&Signed<GovernanceStatement>> for SignedGovernanceBody {
     fn from(signed: &Signed<GovernanceStatement>) -> Self {
         let Signed {
@@ -264,19 +180,6 @@ impl TryFrom<SignedGovernanceBody> for Signed<GovernanceStatement> {
             signature: body.signature,
         })
     }
-}
-
-/// A signed [`StampKeyStatement`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct SignedStampKeyBody {
-    #[prost(string, tag = "1")]
-    key_id: String,
-    #[prost(bytes = "vec", tag = "2")]
-    signature: Vec<u8>,
-    #[prost(string, tag = "3")]
-    cluster_id: String,
-    #[prost(message, optional, tag = "4")]
-    key: Option<StampKeyBody>,
 }
 
 impl From<&Signed<StampKeyStatement>> for SignedStampKeyBody {

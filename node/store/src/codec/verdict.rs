@@ -4,36 +4,9 @@ use confman_core::schema::KeyRules;
 use confman_core::verdict::Verdict;
 
 use super::CodecError;
-use super::document::{DocumentBody, read_optional};
+use super::document::read_optional;
 use super::field::id;
-
-/// Revision of a namespace whose schema holds.
-#[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct HoldingBody {
-    #[prost(string, tag = "1")]
-    namespace: String,
-    #[prost(uint64, tag = "2")]
-    revision: u64,
-}
-
-/// A [`Verdict`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct VerdictBody {
-    #[prost(message, repeated, tag = "1")]
-    namespaces: Vec<HoldingBody>,
-    #[prost(uint64, optional, tag = "2")]
-    content_revision: Option<u64>,
-    #[prost(uint64, tag = "3")]
-    live_version: u64,
-    /// None where the schemas say nothing about the key.
-    #[prost(message, optional, tag = "4")]
-    rules: Option<DocumentBody>,
-    #[prost(message, repeated, tag = "5")]
-    violations: Vec<DocumentBody>,
-    /// `live_version` says nothing. It cannot be left out for that: protobuf writes 0 so.
-    #[prost(bool, tag = "6")]
-    ignores_live_version: bool,
-}
+use super::proto::{DocumentBody, HoldingBody, VerdictBody};
 
 impl From<&Verdict> for VerdictBody {
     fn from(verdict: &Verdict) -> Self {

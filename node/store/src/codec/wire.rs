@@ -5,8 +5,12 @@
 use bytes::Bytes;
 use openraft::raft::StreamAppendError;
 
-use super::field::{PositionBody, required};
-use super::raft::{EntryBody, LogIdBody, VoteBody};
+use super::field::required;
+use super::proto::EntryBody;
+pub use super::proto::{
+    AnswerBody, AppendAnswerBody, AppendRequestBody, SnapshotChunkBody, TransferRequestBody, VoteRequestBody,
+    VoteResponseBody,
+};
 use super::{CodecError, Kind, Record, decode, encode};
 use crate::model::{
     Answer, AppendRequest, AppendResponse, AppendResult, LogId, SnapshotChunk, SnapshotManifest, TransferRequest,
@@ -39,19 +43,6 @@ wire! {
     "a log id alone" LogId: encode_log_id, decode_log_id;
 }
 
-/// An [`AppendRequest`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AppendRequestBody {
-    #[prost(message, optional, tag = "1")]
-    vote: Option<VoteBody>,
-    #[prost(message, optional, tag = "2")]
-    prev_log_id: Option<LogIdBody>,
-    #[prost(message, repeated, tag = "3")]
-    entries: Vec<EntryBody>,
-    #[prost(message, optional, tag = "4")]
-    leader_commit: Option<LogIdBody>,
-}
-
 impl Record for AppendRequest {
     const KIND: Kind = Kind::AppendRequest;
     type Body = AppendRequestBody;
@@ -80,17 +71,6 @@ impl Record for AppendRequest {
             leader_commit: body.leader_commit.map(Into::into),
         })
     }
-}
-
-/// An [`AppendResult`] or [`AppendResponse`]. `outcome` is one of the constants below.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AppendAnswerBody {
-    #[prost(uint32, tag = "1")]
-    outcome: u32,
-    #[prost(message, optional, tag = "2")]
-    log_id: Option<LogIdBody>,
-    #[prost(message, optional, tag = "3")]
-    higher_vote: Option<VoteBody>,
 }
 
 const APPENDED: u32 = 1;
@@ -167,17 +147,6 @@ impl Record for AppendResponse {
     }
 }
 
-/// A [`VoteRequest`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct VoteRequestBody {
-    #[prost(message, optional, tag = "1")]
-    vote: Option<VoteBody>,
-    #[prost(message, optional, tag = "2")]
-    last_log_id: Option<LogIdBody>,
-    #[prost(bool, tag = "3")]
-    leadership_transfer: bool,
-}
-
 impl Record for VoteRequest {
     const KIND: Kind = Kind::VoteRequest;
     type Body = VoteRequestBody;
@@ -202,17 +171,6 @@ impl Record for VoteRequest {
             leadership_transfer: body.leadership_transfer,
         })
     }
-}
-
-/// A [`VoteResponse`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct VoteResponseBody {
-    #[prost(message, optional, tag = "1")]
-    vote: Option<VoteBody>,
-    #[prost(bool, tag = "2")]
-    vote_granted: bool,
-    #[prost(message, optional, tag = "3")]
-    last_log_id: Option<LogIdBody>,
 }
 
 impl Record for VoteResponse {
@@ -241,17 +199,6 @@ impl Record for VoteResponse {
     }
 }
 
-/// A [`TransferRequest`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct TransferRequestBody {
-    #[prost(message, optional, tag = "1")]
-    from_leader: Option<VoteBody>,
-    #[prost(uint64, tag = "2")]
-    to_node_id: u64,
-    #[prost(message, optional, tag = "3")]
-    last_log_id: Option<LogIdBody>,
-}
-
 impl Record for TransferRequest {
     const KIND: Kind = Kind::TransferRequest;
     type Body = TransferRequestBody;
@@ -274,17 +221,6 @@ impl Record for TransferRequest {
     }
 }
 
-/// A [`SnapshotChunk`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct SnapshotChunkBody {
-    #[prost(uint32, tag = "1")]
-    file: u32,
-    #[prost(uint64, tag = "2")]
-    offset: u64,
-    #[prost(bytes = "bytes", tag = "3")]
-    bytes: Bytes,
-}
-
 impl Record for SnapshotChunk {
     const KIND: Kind = Kind::SnapshotChunk;
     type Body = SnapshotChunkBody;
@@ -302,18 +238,6 @@ impl Record for SnapshotChunk {
         let SnapshotChunkBody { file, offset, bytes } = body;
         Ok(Self { file, offset, bytes })
     }
-}
-
-/// An [`Answer`]. The verdict is the JSON of outcome or rejection, whose variant names are stable; it never reaches a
-/// disk, and a peer that does not know a variant reports the outcome as unknown.
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct AnswerBody {
-    #[prost(message, optional, tag = "1")]
-    position: Option<PositionBody>,
-    #[prost(string, optional, tag = "2")]
-    outcome: Option<String>,
-    #[prost(string, optional, tag = "3")]
-    rejection: Option<String>,
 }
 
 impl Record for Answer {

@@ -1,0 +1,31 @@
+//! Generates the storage messages from `proto/`. protox compiles the schemas, so no `protoc` is needed.
+
+use std::error::Error;
+
+/// Fields that share the buffer they are decoded from.
+const SHARED_BYTES: [&str; 3] = [
+    "InlineLiveRowBody.inline",
+    "EntryBody.normal",
+    "SnapshotChunkBody.bytes",
+];
+/// The command that only a build with the `next-version` feature knows.
+const NEXT_COMMAND: &str = "next_put_entry";
+/// Commands that would make every proposal large.
+const BOXED_COMMANDS: [&str; 4] = ["declare_namespace", "submit_request", "put_entry", NEXT_COMMAND];
+
+fn main() -> Result<(), Box<dyn Error>> {
+    println!("cargo::rerun-if-changed=proto");
+    let mut schemas = protox::compile(["command.proto", "raft.proto", "state.proto"], ["proto"])?;
+    if !cfg!(feature = "next-version") {
+        for message in schemas.file.iter_mut().flat_map(|file| &mut file.message_type) {
+            message.field.retain(|field| field.name() != NEXT_COMMAND);
+        }
+    }
+    let mut config = prost_build::Config::new();
+    // A hash map would encode its entries in another order on each replica.
+    config.btree_map(["."]).bytes(SHARED_BYTES);
+    for command in BOXED_COMMANDS {
+        config.boxed(format!("ProposalBody.command.{command}"));
+    }
+    Ok(config.compile_fds(schemas)?)
+}
