@@ -43,15 +43,25 @@ mod revoke_api_key;
 mod roll_back_entry;
 mod set_identity;
 mod stamp_key;
+mod steps;
 mod submit_request;
 mod withdraw_request;
 
 use context::{Context, Step, Stop};
 
 use crate::ids::LogPosition;
-use crate::outcome::{Applied, Outcome};
+use crate::outcome::{Outcome, Rejection};
 use crate::proposal::{Command, Proposal};
 use crate::state::{Change, StateView};
+
+/// The result of one committed proposal. A rejected one has no changes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Applied {
+    /// Accepted or refused; both are answers, not errors.
+    pub result: Result<Outcome, Rejection>,
+    /// Rows to write, in order, atomically with `last_applied`. Empty when refused or when nothing had to change.
+    pub changes: Vec<Change>,
+}
 
 /// What a command comes to when nothing speaks against it.
 struct Accepted {

@@ -121,7 +121,7 @@ pub struct AuditResource {
     pub key: Option<ConfigKey>,
 }
 
-/// What changed, by digest; the values are in the versions named. Of a namespace: [`crate::digest::governance_digest`] of
+/// What changed, by digest; the values are in the versions named. Of a namespace: [`crate::namespace::governance_digest`] of
 /// its fields, with roles and workflow, and at bootstrap with the admins and the workflow floor of `/`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]

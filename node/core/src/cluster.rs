@@ -153,7 +153,7 @@ pub struct StampKey {
     /// Stable name of the key, 1 to 64 characters of `[A-Za-z0-9._-]`.
     pub key_id: String,
     /// Ed25519 public key (RFC 8032), 32 bytes, standard base64 in JSON.
-    #[serde(with = "crate::stamp::base64_bytes")]
+    #[serde(with = "crate::base64_bytes")]
     pub public_key: Vec<u8>,
     /// Stamps whose proposal time is later are refused. At most 90 days after registration.
     pub not_after: Timestamp,

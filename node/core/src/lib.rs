@@ -1,6 +1,6 @@
 //! The governance rules of Confman as one pure crate: no clock, randomness, I/O, Raft, HTTP or Kubernetes.
 //!
-//! A committed [`proposal::Proposal`] and a [`state::StateView`] go into [`apply::apply`]; an [`outcome::Applied`]
+//! A committed [`proposal::Proposal`] and a [`state::StateView`] go into [`apply::apply`]; an [`apply::Applied`]
 //! (outcome or rejection, and the [`state::Change`]s to write) comes out. Every replica runs the same function over the
 //! same log and so reaches the same state.
 
@@ -8,6 +8,8 @@ pub mod access;
 pub mod api_key;
 pub mod apply;
 pub mod audit;
+pub mod base64_bytes;
+pub mod canonical_json;
 pub mod causes;
 pub mod cluster;
 pub mod delegation;

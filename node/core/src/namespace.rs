@@ -339,3 +339,37 @@ impl ConfigNamespace {
         held.next().map(|(role, _)| *role)
     }
 }
+
+/// Digest of what the governance stamp binds: the governance fields of a namespace, and who is told what happens there.
+pub fn governance_digest(settings: &NamespaceSettings) -> Digest {
+    let inline_schema = match &settings.governance.schema {
+        Some(SchemaBinding::Inline(text)) => Some(Digest::of(text.as_bytes())),
+        Some(SchemaBinding::Stored(_)) | None => None,
+    };
+    governance_digest_with(settings, inline_schema)
+}
+
+/// The same for whoever knows of the inline schema only its digest, SHA-256 of its text.
+pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Option<Digest>) -> Digest {
+    let mut governance = settings.governance.clone();
+    if inline_schema.is_some() {
+        governance.schema = None;
+    }
+    Digest::of_canonical(&Stamped {
+        governance,
+        inline_schema,
+        webhooks: &settings.webhooks,
+    })
+}
+
+/// What a governance stamp binds.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Stamped<'a> {
+    #[serde(flatten)]
+    governance: Governance,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    inline_schema: Option<Digest>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    webhooks: &'a [WebhookTarget],
+}

@@ -1,24 +1,18 @@
-//! What apply answers: an outcome or a rejection, and the changes to write.
+//! What apply answers: an outcome or a rejection.
 
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
 use crate::ids::{ClusterId, LogPosition, NamespacePath, RequestId};
 use crate::publish_request::PublishRequest;
-use crate::state::Change;
 
 mod rejection;
 
 pub use rejection::Rejection;
 
-/// The result of one committed proposal. A rejected one has no changes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Applied {
-    /// Accepted or refused; both are answers, not errors.
-    pub result: Result<Outcome, Rejection>,
-    /// Rows to write, in order, atomically with `last_applied`. Empty when refused or when nothing had to change.
-    pub changes: Vec<Change>,
-}
+// Path of version 0.1.
+#[doc(hidden)]
+pub use crate::apply::Applied;
 
 /// An accepted command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

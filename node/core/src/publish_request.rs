@@ -6,7 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
-use crate::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
+use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::principal::Principal;
 use crate::value::ConfigValue;
 
@@ -16,7 +16,7 @@ pub use governance::{ClusterChange, GovernanceChange, SettingsChange};
 
 /// What a requester asked for: the canonical spec of a `PublishRequest` object without `requestedBy`.
 ///
-/// The requester's stamp binds [`crate::digest::spec_digest`] of this.
+/// The requester's stamp binds [`crate::publish_request::spec_digest`] of this.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RequestSpec {
@@ -216,7 +216,7 @@ pub struct PublishRequest {
     pub value: Option<ConfigValue>,
     /// Digest of what was asked for; a repeat with another is refused.
     pub spec_digest: Digest,
-    /// What reviewers approve: see [`crate::digest::content_digest`].
+    /// What reviewers approve: see [`crate::publish_request::content_digest`].
     pub digest: Digest,
     /// Last version at submission, a deletion counted, 0 before the first; of governance: revision of the namespace.
     pub base_version: u64,
@@ -328,4 +328,54 @@ impl PublishRequest {
             },
         }
     }
+}
+
+/// Digest of a request's spec: what the requester's stamp binds.
+pub fn spec_digest(spec: &RequestSpec) -> Digest {
+    Digest::of_canonical(spec)
+}
+
+/// What an approval binds to. Two requests with equal digests would have the same effect.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Content<'a> {
+    /// The cluster.
+    pub cluster_id: &'a ClusterId,
+    /// Namespace of the key.
+    pub namespace: &'a NamespacePath,
+    /// The key.
+    pub key: &'a ConfigKey,
+    /// What is done to it.
+    pub operation: Operation,
+    /// Digest of the new value.
+    pub value_digest: Option<Digest>,
+    /// Live version at submission, 0 for none.
+    pub base_version: u64,
+    /// The version that a rollback goes back to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub to_version: Option<u64>,
+}
+
+/// What an approval of a change of governance binds to.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct GovernanceContent<'a> {
+    /// The cluster.
+    pub cluster_id: &'a ClusterId,
+    /// The namespace.
+    pub namespace: &'a NamespacePath,
+    /// Always [`Operation::Govern`].
+    pub operation: Operation,
+    /// Digest of the change, [`Digest::of_canonical`].
+    pub change_digest: Digest,
+    /// Revision of the namespace at submission.
+    pub base_revision: u64,
+    /// Digest of what is changed as it was at submission, where no revision tells: description of a key, identity.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub base_digest: Option<Digest>,
+}
+
+/// Digest of `content`.
+pub fn content_digest(content: &Content<'_>) -> Digest {
+    Digest::of_canonical(content)
 }

@@ -6,11 +6,16 @@
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 use serde::{Deserialize, Serialize};
 
+use crate::canonical_json::canonical_json;
 use crate::cluster::StampKey;
-use crate::digest::{Digest, canonical_json};
+use crate::digest::Digest;
 use crate::ids::{ClusterId, NamespacePath, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::publish_request::Decision;
+
+// Path of version 0.1.
+#[doc(hidden)]
+pub use crate::base64_bytes;
 
 /// A user as the Kubernetes API server authenticated it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +66,7 @@ pub struct RequesterStatement {
     pub kubernetes_namespace: String,
     /// Name of the object.
     pub name: String,
-    /// [`crate::digest::spec_digest`] of the spec.
+    /// [`crate::publish_request::spec_digest`] of the spec.
     pub spec_digest: Digest,
     /// Who.
     pub user: StampedUser,
@@ -119,7 +124,7 @@ pub struct GovernanceStatement {
     pub name: String,
     /// Path it declares.
     pub path: NamespacePath,
-    /// [`crate::digest::governance_digest`] of the settings.
+    /// [`crate::namespace::governance_digest`] of the settings.
     pub governance_digest: Digest,
     /// [`stamp_digest`] of the stamp it follows; none on creation. Prevents the replay of an older, laxer spec.
     #[serde(default)]
@@ -157,7 +162,7 @@ pub struct Signed<S> {
     /// Id of the key that signed.
     pub key_id: String,
     /// 64 bytes, base64 in JSON.
-    #[serde(with = "base64_bytes")]
+    #[serde(with = "crate::base64_bytes")]
     pub signature: Vec<u8>,
 }
 
@@ -199,23 +204,4 @@ pub fn stamp_digest<S: Statement>(signed: &Signed<S>) -> Digest {
     let mut bytes = signed.statement.message();
     bytes.extend_from_slice(&signed.signature);
     Digest::of(&bytes)
-}
-
-/// Bytes as standard base64 in JSON.
-pub mod base64_bytes {
-    use base64::Engine as _;
-    use base64::engine::general_purpose::STANDARD;
-    use serde::{Deserialize as _, Deserializer, Serializer, de::Error as _};
-
-    /// Writes base64.
-    pub fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(&STANDARD.encode(bytes))
-    }
-
-    /// Reads base64.
-    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
-        STANDARD
-            .decode(String::deserialize(deserializer)?)
-            .map_err(D::Error::custom)
-    }
 }

@@ -6,8 +6,10 @@ use std::fmt;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 
-use crate::digest::{Digest, canonical_json_text};
+use crate::canonical_json;
+use crate::digest::Digest;
 
 /// Kind of a value; part of its digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -110,7 +112,7 @@ impl ConfigValue {
     /// Largest canonical size in bytes.
     pub const MAX_BYTES: usize = 1024 * 1024;
     /// Deepest nesting of JSON values.
-    pub const MAX_DEPTH: usize = 64;
+    pub const MAX_DEPTH: usize = canonical_json::MAX_DEPTH;
     /// Longest secret reference in bytes.
     pub const MAX_REFERENCE_BYTES: usize = 2048;
     /// What sealing adds to a value at most, in bytes.
@@ -295,7 +297,7 @@ impl ConfigValue {
     pub fn digest(&self) -> Digest {
         match &self.protection {
             Some(protection) => protection.digest,
-            None => crate::digest::value_digest(self),
+            None => value_digest(self),
         }
     }
 }
@@ -364,4 +366,29 @@ impl TryFrom<WireValue> for ConfigValue {
             )))
         }
     }
+}
+
+/// Digest of a value: over its type and canonical bytes, so equal digests mean equal values.
+pub fn value_digest(value: &ConfigValue) -> Digest {
+    let mut hasher = Sha256::new();
+    hasher.update(value.value_type().to_string().as_bytes());
+    hasher.update([0]);
+    hasher.update(value.canonical_bytes());
+    Digest::from_bytes(hasher.finalize().into())
+}
+
+/// Canonical JSON (RFC 8785) of foreign JSON text.
+///
+/// # Errors
+/// Duplicate members, numbers a double would round, lone surrogates and nesting over
+/// [`ConfigValue::MAX_DEPTH`] are refused, never altered.
+pub fn canonical_json_text(text: &str) -> Result<String, ValueError> {
+    canonical_json::canonicalize(text).map_err(|error| match error {
+        canonical_json::Error::Malformed(detail) => ValueError::Malformed(detail),
+        canonical_json::Error::InexactNumber(number) => ValueError::InexactNumber(number),
+        canonical_json::Error::DuplicateMember(name) => ValueError::DuplicateMember(name),
+        canonical_json::Error::TooDeep => ValueError::TooDeep {
+            limit: ConfigValue::MAX_DEPTH,
+        },
+    })
 }

@@ -7,7 +7,7 @@ use crate::access::Action;
 use crate::audit::AuditHead;
 use crate::cluster::{ClusterRecord, StampKey};
 use crate::digest::Digest;
-use crate::entry::{ConfigEntry, VersionHead};
+use crate::entry::{ConfigEntry, Version, VersionHead};
 use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, each, may};
 use crate::outcome::Rejection;
@@ -265,4 +265,31 @@ pub(super) fn check_names_no_namespace<V: StateView>(
 /// Digest of the live value, where there is one.
 pub(super) fn live_digest(live: Option<&VersionHead>) -> Option<Digest> {
     live.and_then(|version| version.digest)
+}
+
+/// A digest that was given must be the one there is.
+pub(super) fn same_digest(expected: Digest, given: Digest) -> Result<(), Rejection> {
+    if expected == given {
+        return Ok(());
+    }
+    Err(Rejection::DigestMismatch { expected, given })
+}
+
+/// A version that is still there.
+pub(super) fn retained<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+    key: &crate::ids::ConfigKey,
+    number: u64,
+) -> Step<Version, V> {
+    let version = context.view.version(namespace, key, number).map_err(Stop::Fault)?;
+    Ok(version.ok_or_else(|| Rejection::VersionNotFound {
+        key: key.clone(),
+        version: number,
+    })?)
+}
+
+/// The id of a request that no object names: unique, since no two begin in one log entry.
+pub(super) fn id_of_entry<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {
+    RequestId::parse(&format!("pr-{}", context.at.index)).map_err(|error| invalid("id", error.to_string()))
 }

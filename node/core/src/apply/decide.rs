@@ -11,7 +11,8 @@ use super::Accepted;
 use super::context::{Context, Lineage, Step, check_names_no_namespace};
 use super::governance_base::content_digest;
 use super::journal::{Journal, Transition};
-use super::review::{Review, step};
+use super::review::Review;
+use super::steps::step;
 
 /// What the approvals of a request come to.
 pub(super) struct Decided {

@@ -1,8 +1,8 @@
 //! Creates or updates a config namespace: the stamped person must hold the right, and what loosens waits for others.
 
 use crate::audit::AuditAction;
-use crate::digest::{Digest, governance_digest};
-use crate::namespace::{Claim, ConfigNamespace};
+use crate::digest::Digest;
+use crate::namespace::{Claim, ConfigNamespace, governance_digest};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::proposal::DeclareNamespace;

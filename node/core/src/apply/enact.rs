@@ -1,24 +1,23 @@
 //! Puts in force what was approved of a change of governance.
 
+use crate::access::Role;
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster::{ClusterGovernance, ClusterRecord, StampKey};
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, EntryMeta};
 use crate::identity::Identity;
 use crate::ids::ConfigKey;
-use crate::namespace::ConfigNamespace;
+use crate::namespace::{ConfigNamespace, NamespaceSettings};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{ClusterChange, SettingsChange};
 use crate::state::{Change, StateView};
 
-use super::context::{Context, Step};
+use super::context::{Context, Step, retained};
 use super::delegated::check_may_declare;
-use super::govern_cluster::with_admins;
 use super::governance::{self, check_workflow_fits};
 use super::governing::put;
 use super::journal::Journal;
-use super::opening::retained;
 use super::stamp_key::is_known;
 
 /// What an approved change of governance comes to in the audit.
@@ -207,4 +206,14 @@ pub(super) fn stamp_key<V: StateView>(
             new_digest: Some(Digest::of_canonical(key)),
         },
     })
+}
+
+/// The settings of `/` with the admins of `wanted`.
+pub(super) fn with_admins(root: &ConfigNamespace, wanted: &ClusterGovernance) -> NamespaceSettings {
+    let mut settings = root.settings.clone();
+    settings
+        .governance
+        .roles
+        .insert(Role::Admin, wanted.root_admins.clone());
+    settings
 }

@@ -19,7 +19,7 @@ use super::journal::{Journal, Transition};
 use super::judge::{Judged, check, check_protected};
 use super::opening::applied_spec;
 use super::publish::{NewVersion, check_not_final, publish};
-use super::review::step;
+use super::steps::step;
 
 /// In whose name a request is carried out.
 #[derive(Clone, Copy)]

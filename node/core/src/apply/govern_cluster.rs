@@ -1,24 +1,23 @@
 //! Changes what governs the cluster as a whole, as a present admin of `/` has asked for in the `ConfmanCluster`: what loosens
 //! waits for another one.
 
-use crate::access::{Action, Role};
+use crate::access::Action;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
 use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
-use crate::namespace::{ConfigNamespace, NamespaceSettings};
+use crate::namespace::ConfigNamespace;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::GovernCluster;
 use crate::publish_request::{ClusterChange, GovernanceChange};
 use crate::stamp::stamp_digest;
 use crate::state::StateView;
 
-use super::Accepted;
 use super::context::{Context, Step, bound, check_may, granting_groups, invalid};
 use super::delegated::check_delegations;
-use super::governance::check_settings;
-use super::initialise_cluster::check_root_admins;
+use super::enact::{self, with_admins};
+use super::governance::{check_root_admins, check_settings};
 use super::journal::{Journal, Transition};
-use super::{enact, governing};
+use super::{Accepted, governing};
 
 pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernCluster) -> Step<Accepted, V> {
     let (cluster, stamp) = (context.cluster()?, stamp_digest(&command.stamp));
@@ -106,16 +105,6 @@ fn says_again(
     let admins = wanted.root_admins != before.root_admins && !governing::is_later(time, root);
     let identity = wanted.identity != before.identity && cluster.identity_set_at.is_some_and(|set_at| time <= set_at);
     admins || identity
-}
-
-/// The settings of `/` with the admins of `wanted`.
-pub(super) fn with_admins(root: &ConfigNamespace, wanted: &ClusterGovernance) -> NamespaceSettings {
-    let mut settings = root.settings.clone();
-    settings
-        .governance
-        .roles
-        .insert(Role::Admin, wanted.root_admins.clone());
-    settings
 }
 
 /// Everything that gets looser. Who can log in, and as whom, gives rights whatever changes.

@@ -5,16 +5,17 @@ use std::collections::BTreeMap;
 
 use crate::access::{Action, Role};
 use crate::audit::AuditChange;
-use crate::digest::governance_digest;
+use crate::cluster::ClusterGovernance;
+use crate::identity::Identity;
 use crate::ids::NamespacePath;
 use crate::loosening::Loosening;
 use crate::namespace::{
     Channels, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, PublishMode, RoleAssignments,
     RollbackMode, SchemaBinding, SchemaReference, Workflow, each, effective_channels, effective_retention,
-    effective_workflow, may,
+    effective_workflow, governance_digest, may,
 };
 use crate::outcome::Rejection;
-use crate::principal::{Actor, Principal};
+use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::schema::MAX_SCHEMA_BYTES;
 use crate::state::StateView;
 use crate::webhook::WebhookTarget;
@@ -354,4 +355,32 @@ fn strongest_of_each(roles: &RoleAssignments) -> BTreeMap<&Principal, Role> {
 /// A loosening that this person may not decide alone.
 pub(super) fn loosening(detail: String) -> Rejection {
     Rejection::LooseningNeedsApproval { detail }
+}
+
+/// Refuses admins of `/` among whom there is nobody who could ever agree to another one. Who is in a group is not known here.
+pub(super) fn check_root_admins<'a>(
+    field: &str,
+    admins: impl IntoIterator<Item = &'a Principal>,
+    identity: &Identity,
+) -> Result<(), Rejection> {
+    let admins: Vec<_> = admins.into_iter().collect();
+    let given = admins.len();
+    let limit = ClusterGovernance::MAX_ROOT_ADMINS;
+    if !(1..=limit).contains(&given) {
+        return Err(invalid(
+            field,
+            format!("{given} admins of / given, 1 to {limit} are needed"),
+        ));
+    }
+    if !has_person(admins, identity) {
+        let detail = "only machines given, which agree to nothing: name a person or a group of people too";
+        return Err(invalid(field, detail));
+    }
+    Ok(())
+}
+
+/// True if somebody among `admins` can agree to something by `identity`.
+pub(super) fn has_person<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
+    let mut admins = admins.into_iter();
+    admins.any(|admin| admin.kind == PrincipalKind::Group || identity.is_human(admin))
 }

@@ -1,11 +1,11 @@
 //! What a change of governance was made against: approving it must not undo what was changed since.
 
 use crate::cluster::ClusterGovernance;
-use crate::digest::{Digest, GovernanceContent};
+use crate::digest::Digest;
 use crate::entry::ConfigEntry;
 use crate::ids::NamespacePath;
 use crate::outcome::Rejection;
-use crate::publish_request::{GovernanceChange, Operation};
+use crate::publish_request::{GovernanceChange, GovernanceContent, Operation};
 use crate::state::StateView;
 
 use super::context::{Context, Step};

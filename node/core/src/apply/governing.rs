@@ -17,14 +17,11 @@ use crate::webhook::WebhookEvent;
 
 use super::Accepted;
 use super::caller::Caller;
-use super::context::{Context, Lineage, Step, Stop, check_may, granting_groups};
-use super::governance::{self, check_workflow_fits, loosening, loosens};
+use super::context::{Context, Lineage, Step, Stop, check_may, granting_groups, id_of_entry};
+use super::governance::{self, check_root_admins, check_workflow_fits, loosening, loosens};
 use super::governance_base::content_digest;
-use super::initialise_cluster::check_root_admins;
 use super::journal::{Journal, Transition};
-use super::opening::id_of_entry;
-use super::review::step;
-use super::withdraw_request::withdraw;
+use super::steps::{step, withdraw};
 
 /// What a namespace is asked to be.
 pub(super) struct Wanted<'a> {

@@ -4,21 +4,19 @@ use std::collections::BTreeMap;
 
 use crate::access::Role;
 use crate::audit::AuditAction;
-use crate::cluster::{ClusterGovernance, ClusterRecord, FIRST_VERSION};
-use crate::identity::Identity;
+use crate::cluster::{ClusterRecord, FIRST_VERSION};
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings};
 use crate::outcome::{Outcome, Rejection};
-use crate::principal::{Principal, PrincipalKind};
+use crate::principal::Principal;
 use crate::proposal::InitialiseCluster;
 use crate::state::{Change, StateView};
 
-use super::Accepted;
 use super::context::{Context, Step, check_kubernetes_name, invalid};
 use super::delegated::check_delegations;
-use super::governance::{self, check_retention, check_workflow};
+use super::governance::{self, check_retention, check_root_admins, check_workflow};
 use super::journal::{Journal, Transition};
-use super::stamp_key;
+use super::{Accepted, stamp_key};
 
 pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &InitialiseCluster) -> Step<Accepted, V> {
     let outcome = Outcome::ClusterInitialised {
@@ -68,34 +66,6 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &Initialise
     let transition = Transition::new(AuditAction::ClusterInitialised, &courier, &NamespacePath::root());
     journal.record(transition.change(change));
     Ok(journal.accept(outcome))
-}
-
-/// Refuses admins of `/` among whom there is nobody who could ever agree to another one. Who is in a group is not known here.
-pub(super) fn check_root_admins<'a>(
-    field: &str,
-    admins: impl IntoIterator<Item = &'a Principal>,
-    identity: &Identity,
-) -> Result<(), Rejection> {
-    let admins: Vec<_> = admins.into_iter().collect();
-    let given = admins.len();
-    let limit = ClusterGovernance::MAX_ROOT_ADMINS;
-    if !(1..=limit).contains(&given) {
-        return Err(invalid(
-            field,
-            format!("{given} admins of / given, 1 to {limit} are needed"),
-        ));
-    }
-    if !has_person(admins, identity) {
-        let detail = "only machines given, which agree to nothing: name a person or a group of people too";
-        return Err(invalid(field, detail));
-    }
-    Ok(())
-}
-
-/// True if somebody among `admins` can agree to something by `identity`.
-pub(super) fn has_person<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
-    let mut admins = admins.into_iter();
-    admins.any(|admin| admin.kind == PrincipalKind::Group || identity.is_human(admin))
 }
 
 fn root<V: StateView>(context: &Context<'_, V>, command: &InitialiseCluster) -> ConfigNamespace {

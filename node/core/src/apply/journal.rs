@@ -11,12 +11,11 @@ use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::publish_request::PublishRequest;
 use crate::state::{Change, StateView};
-use crate::webhook::{TargetHealth, TargetName, WebhookEvent, deliveries_for};
+use crate::webhook::{Delivery, TargetHealth, TargetName, WebhookEvent, deliveries_for};
 
 use super::Accepted;
 use super::caller::Caller;
-use super::context::{Context, Lineage, Step};
-use super::record_delivery::health_of;
+use super::context::{Context, Lineage, Step, Stop};
 
 /// The changes of one log entry, audit events included.
 pub(super) struct Journal {
@@ -194,4 +193,13 @@ impl Journal {
         changes.extend(told.map(Change::PutTargetHealth));
         Accepted { outcome, changes }
     }
+}
+
+/// The record of the target of `delivery`.
+pub(super) fn health_of<V: StateView>(context: &Context<'_, V>, delivery: &Delivery) -> Step<TargetHealth, V> {
+    let (namespace, target) = (&delivery.namespace, &delivery.target);
+    let known = context.view.target_health(namespace, target.as_str());
+    Ok(known
+        .map_err(Stop::Fault)?
+        .unwrap_or_else(|| TargetHealth::new(namespace, target)))
 }

@@ -9,8 +9,8 @@ use crate::value::ConfigValue;
 
 use super::Accepted;
 use super::caller::{check_channel, is_managed_from};
-use super::context::{Context, Step, check_may, check_names_no_namespace, invalid};
-use super::opening::{Opening, check_spec, id_of_entry, open};
+use super::context::{Context, Step, check_may, check_names_no_namespace, id_of_entry, invalid};
+use super::opening::{Opening, check_spec, open};
 
 pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenRequest) -> Step<Accepted, V> {
     let caller = context.authenticated(&command.actor, &command.namespace)?;

@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 
 use crate::access::Action;
 use crate::audit::AuditAction;
-use crate::digest::{Content, Digest, content_digest, spec_digest};
 use crate::entry::{Version, VersionHead};
-use crate::ids::{NamespacePath, RequestId};
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::{each, effective_workflow};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::publish_request::{Operation, PublishRequest, RequestObject, RequestSpec, RequestState, StepKind, Subject};
+use crate::publish_request::{
+    Content, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, StepKind, Subject, content_digest,
+    spec_digest,
+};
 use crate::reviewers::required_approvals;
 use crate::schema::KeyRules;
 use crate::state::{Change, StateView};
@@ -20,12 +22,11 @@ use crate::webhook::WebhookEvent;
 
 use super::Accepted;
 use super::caller::Caller;
-use super::context::{Context, Lineage, Step, Stop, check_length, granting_groups, invalid, live_digest};
+use super::context::{Context, Lineage, Step, Stop, check_length, granting_groups, invalid, live_digest, retained};
 use super::journal::{Journal, Transition};
 use super::judge::{Judged, check, check_protected};
 use super::publish::check_not_final;
-use super::review::step;
-use super::roll_back_entry::earlier;
+use super::steps::step;
 
 /// A request about to be opened. The caller may submit here; that is checked.
 pub(super) struct Opening<'a> {
@@ -177,20 +178,6 @@ fn on_behalf_of(opening: &Opening<'_>) -> Result<BTreeSet<Principal>, Rejection>
     names
         .map(|name| Principal::parse(name).map_err(|error| invalid("onBehalfOf", error.to_string())))
         .collect()
-}
-
-/// A version that is still there.
-pub(super) fn retained<V: StateView>(
-    context: &Context<'_, V>,
-    namespace: &NamespacePath,
-    key: &crate::ids::ConfigKey,
-    number: u64,
-) -> Step<Version, V> {
-    let version = context.view.version(namespace, key, number).map_err(Stop::Fault)?;
-    Ok(version.ok_or_else(|| Rejection::VersionNotFound {
-        key: key.clone(),
-        version: number,
-    })?)
 }
 
 fn beginning<V: StateView>(
@@ -381,15 +368,20 @@ fn write<V: StateView>(
     Ok(journal.accept(Outcome::Request(Box::new(request))))
 }
 
-/// The id of a request that no object names: unique, since no two begin in one log entry.
-pub(super) fn id_of_entry<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {
-    RequestId::parse(&format!("pr-{}", context.at.index)).map_err(|error| invalid("id", error.to_string()))
-}
-
-/// A digest that was given must be the one there is.
-pub(super) fn same_digest(expected: Digest, given: Digest) -> Result<(), Rejection> {
-    if expected == given {
-        return Ok(());
+/// The retained version to go back to. Refused where nothing would change: it is live, or the key is deleted and so is it.
+pub(super) fn earlier<V: StateView>(
+    context: &Context<'_, V>,
+    (namespace, key): (&NamespacePath, &ConfigKey),
+    live: Option<&VersionHead>,
+    number: u64,
+) -> Step<Version, V> {
+    if live.is_some_and(|live| live.number == number) {
+        Err(invalid("toVersion", format!("version {number} is live")))?;
     }
-    Err(Rejection::DigestMismatch { expected, given })
+    let version = retained(context, namespace, key, number)?;
+    if live.is_none() && version.value.is_none() {
+        let detail = format!("version {number} is a deletion, and the key is deleted already");
+        Err(invalid("toVersion", detail))?;
+    }
+    Ok(version)
 }

@@ -3,11 +3,10 @@
 use crate::outcome::Outcome;
 use crate::proposal::RecordDelivery;
 use crate::state::{Change, StateView};
-use crate::webhook::{Delivery, TargetHealth};
 
 use super::Accepted;
 use super::context::{Context, Step, Stop};
-use super::journal::Journal;
+use super::journal::{Journal, health_of};
 
 pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecordDelivery) -> Step<Accepted, V> {
     context.cluster()?;
@@ -27,13 +26,4 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecordDeli
         Change::PutDelivery(Box::new(after))
     });
     Ok(journal.accept(Outcome::DeliveryRecorded))
-}
-
-/// The record of the target of `delivery`.
-pub(super) fn health_of<V: StateView>(context: &Context<'_, V>, delivery: &Delivery) -> Step<TargetHealth, V> {
-    let (namespace, target) = (&delivery.namespace, &delivery.target);
-    let known = context.view.target_health(namespace, target.as_str());
-    Ok(known
-        .map_err(Stop::Fault)?
-        .unwrap_or_else(|| TargetHealth::new(namespace, target)))
 }

@@ -13,7 +13,7 @@ use super::Accepted;
 use super::context::{Context, Step, Stop, invalid};
 use super::journal::{Journal, Transition};
 use super::stamp_key::{self, is_known};
-use super::withdraw_request::withdraw;
+use super::steps::withdraw;
 
 /// Comment of the withdrawals.
 const CLUSTER_RECOVERED: &str = "cluster-recovered";

@@ -16,8 +16,8 @@ use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
 
 use super::caller::{Caller, check_channel, is_managed_from};
-use super::context::{Context, Step, bound, check_length, granting_groups, invalid_stamp};
-use super::opening::same_digest;
+use super::context::{Context, Step, bound, check_length, granting_groups, invalid_stamp, same_digest};
+use super::steps::step;
 
 /// One review of one request, verified to be about it.
 pub(super) struct Review<'a> {
@@ -247,22 +247,4 @@ fn channel_is_open(review: &Review<'_>) -> Result<(), Rejection> {
         Channel::Http => is_governance || is_managed_from(&review.lineage, &review.reviewer),
     };
     check_channel(&review.lineage, &review.reviewer, from_here)
-}
-
-/// One step of a request, taken at this log entry.
-pub(super) fn step<V: StateView>(
-    context: &Context<'_, V>,
-    kind: StepKind,
-    actor: &Principal,
-    comment: Option<&str>,
-) -> RequestStep {
-    RequestStep {
-        kind,
-        actor: actor.clone(),
-        login: None,
-        groups: BTreeSet::new(),
-        at: context.time,
-        position: context.at,
-        comment: comment.map(str::to_owned),
-    }
 }

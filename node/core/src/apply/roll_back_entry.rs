@@ -5,8 +5,6 @@ use std::collections::BTreeSet;
 
 use crate::access::Action;
 use crate::audit::AuditAction;
-use crate::entry::{Version, VersionHead};
-use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{each, effective_workflow};
 use crate::proposal::RollBackEntry;
 use crate::publish_request::{Operation, RequestSpec};
@@ -15,9 +13,9 @@ use crate::webhook::WebhookEvent;
 
 use super::Accepted;
 use super::caller::{check_channel, is_managed_from};
-use super::context::{Context, Step, check_length, check_may, check_names_no_namespace, invalid};
+use super::context::{Context, Step, check_length, check_may, check_names_no_namespace, id_of_entry};
 use super::judge::{Judged, check, check_protected};
-use super::opening::{Opening, id_of_entry, open, retained};
+use super::opening::{Opening, earlier, open};
 use super::publish::{NewVersion, check_not_final};
 use super::put_entry::{WrittenBy, write};
 
@@ -77,24 +75,6 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         comment: Some(note),
     };
     write(context, (&caller, &lineage), new, (live.as_ref(), by))
-}
-
-/// The retained version to go back to. Refused where nothing would change: it is live, or the key is deleted and so is it.
-pub(super) fn earlier<V: StateView>(
-    context: &Context<'_, V>,
-    (namespace, key): (&NamespacePath, &ConfigKey),
-    live: Option<&VersionHead>,
-    number: u64,
-) -> Step<Version, V> {
-    if live.is_some_and(|live| live.number == number) {
-        Err(invalid("toVersion", format!("version {number} is live")))?;
-    }
-    let version = retained(context, namespace, key, number)?;
-    if live.is_none() && version.value.is_none() {
-        let detail = format!("version {number} is a deletion, and the key is deleted already");
-        Err(invalid("toVersion", detail))?;
-    }
-    Ok(version)
 }
 
 fn spec(command: &RollBackEntry) -> RequestSpec {

@@ -9,11 +9,10 @@ use crate::proposal::SetIdentity;
 use crate::publish_request::GovernanceChange;
 use crate::state::StateView;
 
-use super::Accepted;
 use super::context::{Context, Lineage, Step, check_may, invalid};
-use super::governing;
-use super::initialise_cluster::has_person;
+use super::governance::has_person;
 use super::journal::Journal;
+use super::{Accepted, governing};
 
 pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &SetIdentity) -> Step<Accepted, V> {
     let root = NamespacePath::root();

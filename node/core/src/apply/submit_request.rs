@@ -1,11 +1,10 @@
 //! Opens a publish request from a `PublishRequest` object: the stamped person must be editor.
 
 use crate::access::Action;
-use crate::digest::spec_digest;
 use crate::ids::NamespacePath;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::SubmitRequest;
-use crate::publish_request::{PublishRequest, RequestObject, RequestSpec};
+use crate::publish_request::{PublishRequest, RequestObject, RequestSpec, spec_digest};
 use crate::state::{Change, StateView};
 
 use super::Accepted;

@@ -1,21 +1,17 @@
 //! Ends an open request without a decision: its requester says so, or its object is gone.
 
-use std::collections::BTreeSet;
-
-use crate::audit::AuditAction;
 use crate::outcome::{Outcome, Rejection};
-use crate::principal::Principal;
 use crate::proposal::{AuthenticatedReview, WithdrawCause, WithdrawRequest};
-use crate::publish_request::{Decision, PublishRequest, RequestState, StepKind};
+use crate::publish_request::{Decision, PublishRequest, RequestState};
 use crate::stamp::ReviewStatement;
-use crate::state::{Change, StateView};
+use crate::state::StateView;
 
 use super::Accepted;
 use super::caller::Caller;
-use super::context::{Context, Step, check_length, invalid, invalid_stamp};
-use super::journal::{Journal, Transition};
-use super::opening::same_digest;
-use super::review::{step, verify_review};
+use super::context::{Context, Step, check_length, invalid, invalid_stamp, same_digest};
+use super::journal::Journal;
+use super::review::verify_review;
+use super::steps::withdraw;
 
 /// Comment of the event when nobody withdrew the request by hand.
 const OBJECT_DELETED: &str = "object-deleted";
@@ -62,26 +58,6 @@ pub(super) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
     let mut journal = Journal::new(context);
     withdraw(context, &mut journal, (caller.as_ref(), comment), &mut request);
     Ok(journal.accept(Outcome::Request(Box::new(request))))
-}
-
-/// Ends an open request in the name of `caller`, or of the courier where nobody says so.
-pub(super) fn withdraw<V: StateView>(
-    context: &Context<'_, V>,
-    journal: &mut Journal,
-    (caller, comment): (Option<&Caller>, Option<&str>),
-    request: &mut PublishRequest,
-) {
-    let courier = Principal::courier();
-    let actor = caller.map_or(&courier, Caller::principal);
-    request.state = RequestState::Withdrawn;
-    request.steps.push(step(context, StepKind::Withdrawn, actor, comment));
-    let mut transition = Transition::new(AuditAction::RequestWithdrawn, actor, &request.namespace);
-    if let Some(caller) = caller {
-        // Taking back what one has asked for needs no role.
-        transition = transition.by(caller, BTreeSet::new());
-    }
-    journal.record(transition.of_request(request).comment(comment));
-    journal.put(Change::PutRequest(Box::new(request.clone())));
 }
 
 /// Whether the person behind `caller` has asked: an alias may have become known since.

@@ -2,9 +2,9 @@
 
 use confman_core::access::Role;
 use confman_core::audit::{AuditAction, AuditEvent, AuditHead, ChainError, verify};
-use confman_core::digest::{Digest, governance_digest};
+use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
-use confman_core::namespace::{Governance, PublishMode, Workflow};
+use confman_core::namespace::{Governance, PublishMode, Workflow, governance_digest};
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, ReleaseNamespace};
 use confman_core::publish_request::Decision;

@@ -116,7 +116,7 @@ fn expected_versions_too_large_for_a_double_are_told_apart() {
     let digest = |expected| {
         let mut wanted = spec("payments", "rate", "1");
         wanted.expected_version = Some(expected);
-        confman_core::digest::spec_digest(&wanted)
+        confman_core::publish_request::spec_digest(&wanted)
     };
     assert_ne!(digest(1 << 53), digest((1 << 53) + 1));
 }

@@ -16,16 +16,16 @@ mod step;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use confman_core::apply::Applied;
 use confman_core::audit;
 use confman_core::digest::Digest;
 use confman_core::idempotency::Idempotency;
-use confman_core::outcome::{Applied, Outcome};
+use confman_core::outcome::Outcome;
 use confman_core::state::StateView as _;
+use step::Step;
 
 use crate::builders::{action_name, key, path, reason, seconds, user};
 use crate::world::World;
-
-use step::Step;
 
 /// Runs the scenario `text` of the file `name`; the first result that is another than the one written is an error.
 pub(crate) fn run(name: &str, text: &str) -> Result<(), String> {

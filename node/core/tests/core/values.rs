@@ -1,7 +1,7 @@
 //! Values are kept exactly or refused, and equal values have equal digests.
 
-use confman_core::digest::{canonical_json, canonical_json_text};
-use confman_core::value::{ConfigValue, ValueError, ValueType};
+use confman_core::canonical_json::canonical_json;
+use confman_core::value::{ConfigValue, ValueError, ValueType, canonical_json_text};
 use proptest::prelude::*;
 
 fn json(text: &str) -> Result<ConfigValue, ValueError> {

@@ -3,14 +3,14 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::cluster::StampKey;
-use confman_core::digest::{Content, Digest, canonical_json_text, content_digest, governance_digest, spec_digest};
+use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, Timestamp};
-use confman_core::namespace::{Governance, NamespaceSettings};
-use confman_core::publish_request::{Operation, RequestSpec};
+use confman_core::namespace::{Governance, NamespaceSettings, governance_digest};
+use confman_core::publish_request::{Content, Operation, RequestSpec, content_digest, spec_digest};
 use confman_core::stamp::{
     GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampKeyStatement, Statement, stamp_digest,
 };
-use confman_core::value::ConfigValue;
+use confman_core::value::{ConfigValue, canonical_json_text};
 use confman_core::webhook::WebhookTarget;
 use ed25519_dalek::SigningKey;
 use serde::Deserialize;

@@ -1,17 +1,17 @@
 //! A cluster in memory with an admission service that signs for anyone: what every test of the rules starts from.
 
 use confman_core::access::Role;
-use confman_core::apply::apply;
+use confman_core::apply::{Applied, apply};
 use confman_core::audit::{AuditAction, AuditHead};
-use confman_core::digest::{Digest, governance_digest, spec_digest};
+use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::idempotency::Idempotency;
 use confman_core::ids::{LogPosition, NamespacePath, Timestamp};
 use confman_core::memory::MemoryState;
-use confman_core::namespace::{Governance, NamespaceSettings, Workflow};
-use confman_core::outcome::{Applied, Outcome, Rejection};
+use confman_core::namespace::{Governance, NamespaceSettings, Workflow, governance_digest};
+use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeclareNamespace, Proposal, SubmitRequest, WithdrawCause, WithdrawRequest};
-use confman_core::publish_request::{Decision, PublishRequest, RequestSpec};
+use confman_core::publish_request::{Decision, PublishRequest, RequestSpec, spec_digest};
 use confman_core::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement};
 use confman_core::state::{Change, StateView as _};
 

@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 
 use confman_core::access::Role;
-use confman_core::digest::{Content, Digest, content_digest};
+use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::outcome::Outcome;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Review, ReviewRequest, RollBackEntry, SubmitRequest};
-use confman_core::publish_request::{Decision, Operation, PublishRequest, RequestSpec, RequestState};
+use confman_core::publish_request::{
+    Content, Decision, Operation, PublishRequest, RequestSpec, RequestState, content_digest,
+};
 use confman_core::value::ConfigValue;
 
 use crate::builders::spec;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use confman_core::digest::{Content, Digest, content_digest};
-use confman_core::publish_request::Operation;
+use confman_core::digest::Digest;
+use confman_core::publish_request::{Content, Operation, content_digest};
 
 use crate::builders::{cluster_id, key, path, value};
 

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_core::access::Role;
 use confman_core::cluster::{ClusterGovernance, StampKey};
 use confman_core::delegation::Delegations;
-use confman_core::digest::{Digest, governance_digest};
+use confman_core::digest::Digest;
 use confman_core::identity::Identity;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{
     Channels, Claim, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
-    SchemaReference, Workflow,
+    SchemaReference, Workflow, governance_digest,
 };
 use confman_core::proposal::{
     Command, DeclareNamespace, GovernCluster, Precondition, PutEntry, RegisterStampKey, ReleaseNamespace, SubmitRequest,

@@ -1,0 +1,50 @@
+//! The steps in the history of a publish request, shared by value and governance requests.
+
+use std::collections::BTreeSet;
+
+use crate::audit::AuditAction;
+use crate::principal::Principal;
+use crate::publish_request::{PublishRequest, RequestState, Step as RequestStep, StepKind};
+use crate::state::{Change, StateView};
+
+use super::caller::Caller;
+use super::context::Context;
+use super::journal::{Journal, Transition};
+
+/// One step of a request, taken at this log entry.
+pub(super) fn step<V: StateView>(
+    context: &Context<'_, V>,
+    kind: StepKind,
+    actor: &Principal,
+    comment: Option<&str>,
+) -> RequestStep {
+    RequestStep {
+        kind,
+        actor: actor.clone(),
+        login: None,
+        groups: BTreeSet::new(),
+        at: context.time,
+        position: context.at,
+        comment: comment.map(str::to_owned),
+    }
+}
+
+/// Ends an open request in the name of `caller`, or of the courier where nobody says so.
+pub(super) fn withdraw<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    (caller, comment): (Option<&Caller>, Option<&str>),
+    request: &mut PublishRequest,
+) {
+    let courier = Principal::courier();
+    let actor = caller.map_or(&courier, Caller::principal);
+    request.state = RequestState::Withdrawn;
+    request.steps.push(step(context, StepKind::Withdrawn, actor, comment));
+    let mut transition = Transition::new(AuditAction::RequestWithdrawn, actor, &request.namespace);
+    if let Some(caller) = caller {
+        // Taking back what one has asked for needs no role.
+        transition = transition.by(caller, BTreeSet::new());
+    }
+    journal.record(transition.of_request(request).comment(comment));
+    journal.put(Change::PutRequest(Box::new(request.clone())));
+}

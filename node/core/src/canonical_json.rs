@@ -1,0 +1,171 @@
+//! Canonical JSON: RFC 8785 over I-JSON (RFC 7493).
+
+mod one_pass;
+
+use std::borrow::Cow;
+
+use serde::Serialize;
+use serde_json::value::RawValue;
+
+use crate::json::{Json, JsonNode, Member, NotJson};
+
+/// Deepest nesting that has a canonical form.
+pub(crate) const MAX_DEPTH: usize = 64;
+
+/// Why a text has no canonical form.
+#[derive(Debug)]
+pub(crate) enum Error {
+    Malformed(String),
+    InexactNumber(String),
+    DuplicateMember(String),
+    TooDeep,
+}
+
+/// Canonical JSON of one of our own types. Whole numbers that a double would round stay digit for digit, so that every
+/// number that someone may send has a digest.
+///
+/// # Panics
+/// If the type does not serialise to I-JSON: a mistake in the type, caught by its first test.
+pub fn canonical_json(value: &impl Serialize) -> String {
+    if let Some(written) = one_pass::write(value) {
+        return written;
+    }
+    let text = serde_json::to_string(value).expect("our own types serialise");
+    let json = Json::parse(&text).expect("serde_json writes JSON");
+    let mut out = String::with_capacity(text.len());
+    write_canonical(&json, 0, write_own_number, &mut out).expect("our own types are I-JSON");
+    out
+}
+
+/// Canonical JSON of foreign JSON text.
+pub(crate) fn canonicalize(text: &str) -> Result<String, Error> {
+    let json = Json::read(text).map_err(|error| match error {
+        NotJson::TooDeep => Error::TooDeep,
+        // The other parser says where the mistake is. It passes over what escapes in a string stand for.
+        NotJson::Malformed => Error::Malformed(match serde_json::from_str::<&RawValue>(text) {
+            Err(error) => error.to_string(),
+            Ok(_) => "an escape in a string stands for no character".to_owned(),
+        }),
+    })?;
+    let mut out = String::with_capacity(text.len());
+    write_canonical(&json, 0, write_number, &mut out)?;
+    Ok(out)
+}
+
+/// Writes a number in canonical form, or says why it has none.
+type NumberWriter = fn(&str, &mut String) -> Result<(), Error>;
+
+fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &mut String) -> Result<(), Error> {
+    if depth > MAX_DEPTH {
+        return Err(Error::TooDeep);
+    }
+    match &json.node {
+        JsonNode::Plain
+            if json
+                .text
+                .starts_with(|first: char| first == '-' || first.is_ascii_digit()) =>
+        {
+            numbers(json.text, out)
+        }
+        JsonNode::Plain => {
+            out.push_str(json.text);
+            Ok(())
+        }
+        JsonNode::Text(text) => {
+            write_string(text, out);
+            Ok(())
+        }
+        JsonNode::Array(items) => {
+            out.push('[');
+            for (position, item) in items.iter().enumerate() {
+                if position > 0 {
+                    out.push(',');
+                }
+                write_canonical(item, depth + 1, numbers, out)?;
+            }
+            out.push(']');
+            Ok(())
+        }
+        JsonNode::Object(members) => {
+            out.push('{');
+            for (position, (name, value)) in sorted(members)?.into_iter().enumerate() {
+                if position > 0 {
+                    out.push(',');
+                }
+                write_string(name, out);
+                out.push(':');
+                write_canonical(value, depth + 1, numbers, out)?;
+            }
+            out.push('}');
+            Ok(())
+        }
+    }
+}
+
+/// RFC 8785 section 3.2.3: members are sorted by the UTF-16 code units of their names.
+fn sorted<'m, 't>(members: &'m [Member<'t>]) -> Result<Vec<&'m Member<'t>>, Error> {
+    let mut sorted: Vec<_> = members.iter().collect();
+    sorted.sort_by(|(one, _), (other, _)| one.encode_utf16().cmp(other.encode_utf16()));
+    match sorted.array_windows().find(|[(one, _), (next, _)]| one == next) {
+        Some([(name, _), _]) => Err(Error::DuplicateMember(name.chars().take(64).collect())),
+        None => Ok(sorted),
+    }
+}
+
+#[expect(clippy::ptr_arg, reason = "a borrowed text was written without an escape")]
+fn write_string(text: &Cow<'_, str>, out: &mut String) {
+    match text {
+        // It was written without an escape, and needs none.
+        Cow::Borrowed(text) => {
+            out.push('"');
+            out.push_str(text);
+            out.push('"');
+        }
+        // serde_json escapes exactly what RFC 8785 section 3.2.2.2 asks for.
+        Cow::Owned(text) => out.push_str(&serde_json::Value::from(text.as_str()).to_string()),
+    }
+}
+
+fn write_own_number(raw: &str, out: &mut String) -> Result<(), Error> {
+    match raw.parse::<u64>() {
+        Ok(_) => out.push_str(raw),
+        Err(_) => write_number(raw, out)?,
+    }
+    Ok(())
+}
+
+fn write_number(raw: &str, out: &mut String) -> Result<(), Error> {
+    let inexact = || Error::InexactNumber(raw.chars().take(64).collect());
+    let double: f64 = raw.parse().map_err(|_| inexact())?;
+    if !double.is_finite() {
+        return Err(inexact());
+    }
+    let mut buffer = ryu_js::Buffer::new();
+    let canonical = buffer.format_finite(double);
+    if decimal(raw) != decimal(canonical) {
+        return Err(inexact());
+    }
+    out.push_str(canonical);
+    Ok(())
+}
+
+/// Sign, significant digits and exponent of a JSON number, so that equal decimal values compare equal.
+fn decimal(text: &str) -> Option<(bool, String, i64)> {
+    let (negative, text) = text.strip_prefix('-').map_or((false, text), |rest| (true, rest));
+    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let digits = format!("{whole}{fraction}");
+    let trimmed = digits.trim_end_matches('0');
+    let significant = trimmed.trim_start_matches('0');
+    if significant.is_empty() {
+        return Some((false, String::new(), 0));
+    }
+    let exponent: i64 = exponent.parse().ok()?;
+    let dropped = i64::try_from(digits.len() - trimmed.len()).ok()?;
+    let fraction = i64::try_from(fraction.len()).ok()?;
+    Some((
+        negative,
+        significant.to_owned(),
+        exponent.checked_add(dropped)?.checked_sub(fraction)?,
+    ))
+}
