@@ -41,7 +41,7 @@ pub struct Proposal {
     pub command: Command,
 }
 
-/// Every intent the state machine knows; one variant, one file under `apply/`.
+/// Every intent the state machine knows; one variant, one file under `apply/commands/`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Command {

@@ -13,32 +13,32 @@ use super::context::{Context, Lineage, Step, Stop, check_user};
 
 /// One acting person or machine.
 #[derive(Clone)]
-pub(super) struct Caller {
+pub(crate) struct Caller {
     /// Under the name of the person, where the login is an alias of one.
-    pub(super) actor: Actor,
+    pub(crate) actor: Actor,
     /// As they logged in.
-    pub(super) login: Principal,
+    pub(crate) login: Principal,
     /// Where they act.
-    pub(super) channel: Channel,
+    pub(crate) channel: Channel,
     /// The key that signed for them, where they act by a stamp.
-    pub(super) stamp_key_id: Option<String>,
+    pub(crate) stamp_key_id: Option<String>,
 }
 
 impl Caller {
     /// The caller's name.
-    pub(super) fn principal(&self) -> &Principal {
+    pub(crate) fn principal(&self) -> &Principal {
         &self.actor.principal
     }
 
     /// Every name that they act under.
-    pub(super) fn names(&self) -> BTreeSet<Principal> {
+    pub(crate) fn names(&self) -> BTreeSet<Principal> {
         [self.actor.principal.clone(), self.login.clone()].into()
     }
 }
 
 impl<V: StateView> Context<'_, V> {
     /// The user of a stamp that `key_id` signed. Verify the stamp first.
-    pub(super) fn stamped(&self, user: &StampedUser, key_id: &str) -> Result<Caller, Rejection> {
+    pub(crate) fn stamped(&self, user: &StampedUser, key_id: &str) -> Result<Caller, Rejection> {
         check_user(user)?;
         let actor = user.actor();
         Ok(Caller {
@@ -50,7 +50,7 @@ impl<V: StateView> Context<'_, V> {
     }
 
     /// A caller that the proposer has authenticated, about to write at `namespace`.
-    pub(super) fn authenticated(&self, actor: &Actor, namespace: &NamespacePath) -> Step<Caller, V> {
+    pub(crate) fn authenticated(&self, actor: &Actor, namespace: &NamespacePath) -> Step<Caller, V> {
         let identity = &self.cluster()?.identity;
         if actor.principal.kind == PrincipalKind::ApiKey {
             self.check_key(&actor.principal, namespace)?;
@@ -87,7 +87,7 @@ impl<V: StateView> Context<'_, V> {
 /// Refuses a channel that the namespace has closed; where nothing is said about channels, the caller's is open if
 /// `by_default`: people ask and review from where the namespace is managed, and what takes effect at once may come from
 /// anywhere.
-pub(super) fn check_channel(lineage: &Lineage, caller: &Caller, by_default: bool) -> Result<(), Rejection> {
+pub(crate) fn check_channel(lineage: &Lineage, caller: &Caller, by_default: bool) -> Result<(), Rejection> {
     let said = effective_workflow(each(lineage)).channels;
     let is_open = said.map_or(by_default, |channels| channels.are_open_to(caller.channel));
     if is_open {
@@ -106,7 +106,7 @@ pub(super) fn check_channel(lineage: &Lineage, caller: &Caller, by_default: bool
 }
 
 /// True if a namespace with this lineage is managed from where `caller` acts.
-pub(super) fn is_managed_from(lineage: &Lineage, caller: &Caller) -> bool {
+pub(crate) fn is_managed_from(lineage: &Lineage, caller: &Caller) -> bool {
     let has_object = lineage.first().is_some_and(|nearest| nearest.claim.is_some());
     match caller.channel {
         Channel::Kubernetes => true,

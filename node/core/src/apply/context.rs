@@ -21,7 +21,7 @@ use crate::state::StateView;
 const MAX_KUBERNETES_NAME_BYTES: usize = 253;
 
 /// Why a command ends early.
-pub(super) enum Stop<E> {
+pub(crate) enum Stop<E> {
     /// The rules say no.
     Rejected(Rejection),
     /// The state could not be read; the node must stop.
@@ -35,29 +35,29 @@ impl<E> From<Rejection> for Stop<E> {
 }
 
 /// One entry being applied.
-pub(super) struct Context<'a, V: StateView> {
+pub(crate) struct Context<'a, V: StateView> {
     /// The state before this entry.
-    pub(super) view: &'a V,
+    pub(crate) view: &'a V,
     /// Term and index of this entry.
-    pub(super) at: LogPosition,
+    pub(crate) at: LogPosition,
     /// The proposal's time, or the last event's if that is later: time never runs back.
-    pub(super) time: Timestamp,
+    pub(crate) time: Timestamp,
     /// Trace of the call that caused it.
-    pub(super) trace_id: Option<String>,
+    pub(crate) trace_id: Option<String>,
     /// Where the audit chain ends.
-    pub(super) audit_head: AuditHead,
+    pub(crate) audit_head: AuditHead,
     /// The cluster record; none before bootstrap.
     cluster: Option<Arc<ClusterRecord>>,
 }
 
 /// A namespace and its existing ancestors, nearest first, ending with `/`.
-pub(super) type Lineage = [Arc<ConfigNamespace>];
+pub(crate) type Lineage = [Arc<ConfigNamespace>];
 
 /// The usual answer of a step of a command.
-pub(super) type Step<T, V> = Result<T, Stop<<V as StateView>::Error>>;
+pub(crate) type Step<T, V> = Result<T, Stop<<V as StateView>::Error>>;
 
 impl<'a, V: StateView> Context<'a, V> {
-    pub(super) fn new(view: &'a V, at: LogPosition, proposal: &Proposal) -> Result<Self, V::Error> {
+    pub(crate) fn new(view: &'a V, at: LogPosition, proposal: &Proposal) -> Result<Self, V::Error> {
         let audit_head = view.audit_head()?;
         Ok(Self {
             view,
@@ -70,22 +70,22 @@ impl<'a, V: StateView> Context<'a, V> {
     }
 
     /// The cluster record, if there is one.
-    pub(super) fn known_cluster(&self) -> Option<&ClusterRecord> {
+    pub(crate) fn known_cluster(&self) -> Option<&ClusterRecord> {
         self.cluster.as_deref()
     }
 
     /// The cluster record.
-    pub(super) fn cluster(&self) -> Result<&ClusterRecord, Rejection> {
+    pub(crate) fn cluster(&self) -> Result<&ClusterRecord, Rejection> {
         self.known_cluster().ok_or(Rejection::ClusterNotInitialised)
     }
 
     /// One namespace, if it exists.
-    pub(super) fn namespace(&self, path: &NamespacePath) -> Step<Option<Arc<ConfigNamespace>>, V> {
+    pub(crate) fn namespace(&self, path: &NamespacePath) -> Step<Option<Arc<ConfigNamespace>>, V> {
         self.view.namespace(path).map_err(Stop::Fault)
     }
 
     /// The namespace at `path`, if it exists, and every existing ancestor, nearest first. The last one is `/`.
-    pub(super) fn lineage(&self, path: &NamespacePath) -> Step<Vec<Arc<ConfigNamespace>>, V> {
+    pub(crate) fn lineage(&self, path: &NamespacePath) -> Step<Vec<Arc<ConfigNamespace>>, V> {
         let mut lineage = Vec::new();
         for place in path.self_and_ancestors() {
             lineage.extend(self.namespace(&place)?);
@@ -94,7 +94,7 @@ impl<'a, V: StateView> Context<'a, V> {
     }
 
     /// The lineage of `path`, which must exist.
-    pub(super) fn existing_lineage(&self, path: &NamespacePath) -> Step<Vec<Arc<ConfigNamespace>>, V> {
+    pub(crate) fn existing_lineage(&self, path: &NamespacePath) -> Step<Vec<Arc<ConfigNamespace>>, V> {
         let lineage = self.lineage(path)?;
         if lineage.first().is_some_and(|nearest| nearest.path == *path) {
             return Ok(lineage);
@@ -105,12 +105,12 @@ impl<'a, V: StateView> Context<'a, V> {
     }
 
     /// One key, if it ever had a version.
-    pub(super) fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<Option<ConfigEntry>, V> {
+    pub(crate) fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<Option<ConfigEntry>, V> {
         self.view.entry(namespace, key).map_err(Stop::Fault)
     }
 
     /// The same of a key whose live version has the number `live`, 0 for none.
-    pub(super) fn entry_of(
+    pub(crate) fn entry_of(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -121,30 +121,30 @@ impl<'a, V: StateView> Context<'a, V> {
     }
 
     /// One key, if there is more to say of it than which version is live.
-    pub(super) fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<Option<ConfigEntry>, V> {
+    pub(crate) fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<Option<ConfigEntry>, V> {
         self.view.described_entry(namespace, key).map_err(Stop::Fault)
     }
 
     /// The live version of a key.
-    pub(super) fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<Option<VersionHead>, V> {
+    pub(crate) fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<Option<VersionHead>, V> {
         self.view.live_head(namespace, key).map_err(Stop::Fault)
     }
 
     /// Number of the last version of a key, a deletion counted; 0 before the first. Unlike the live one it never comes back.
-    pub(super) fn last_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<u64, V> {
+    pub(crate) fn last_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<u64, V> {
         let entry = self.entry(namespace, key)?;
         Ok(entry.map_or(0, |entry| entry.last_version))
     }
 
     /// One publish request.
-    pub(super) fn request(&self, id: &RequestId) -> Step<PublishRequest, V> {
+    pub(crate) fn request(&self, id: &RequestId) -> Step<PublishRequest, V> {
         let request = self.view.request(id).map_err(Stop::Fault)?;
         Ok(request.ok_or_else(|| Rejection::RequestNotFound { request_id: id.clone() })?)
     }
 
     /// Verifies that a key of this cluster signed `stamp`, that the key has not ended, and that the stamp speaks of this
     /// cluster. What else the statement binds is for the command to compare.
-    pub(super) fn verify<S: Statement>(&self, stamp: &Signed<S>, cluster_of: impl Fn(&S) -> &ClusterId) -> Step<(), V> {
+    pub(crate) fn verify<S: Statement>(&self, stamp: &Signed<S>, cluster_of: impl Fn(&S) -> &ClusterId) -> Step<(), V> {
         let cluster = self.cluster()?;
         let key = self.view.stamp_key(&stamp.key_id).map_err(Stop::Fault)?;
         let key = key.ok_or_else(|| Rejection::UnknownStampKey {
@@ -167,7 +167,7 @@ impl<'a, V: StateView> Context<'a, V> {
 }
 
 /// Refuses what the roles of `actor` in the first namespace of `lineage` do not allow; `at` is for the message.
-pub(super) fn check_may(actor: &Actor, action: Action, lineage: &Lineage, at: &NamespacePath) -> Result<(), Rejection> {
+pub(crate) fn check_may(actor: &Actor, action: Action, lineage: &Lineage, at: &NamespacePath) -> Result<(), Rejection> {
     if may(each(lineage), actor, action) {
         return Ok(());
     }
@@ -179,13 +179,13 @@ pub(super) fn check_may(actor: &Actor, action: Action, lineage: &Lineage, at: &N
 }
 
 /// The groups of `actor` that give the right to `action`: records keep these and no others.
-pub(super) fn granting_groups(actor: &Actor, action: Action, lineage: &Lineage) -> BTreeSet<Principal> {
+pub(crate) fn granting_groups(actor: &Actor, action: Action, lineage: &Lineage) -> BTreeSet<Principal> {
     let grants = |group: &&Principal| may(each(lineage), &Actor::new((*group).clone()), action);
     actor.groups.iter().filter(grants).cloned().collect()
 }
 
 /// Refuses a stamped user whose names would not be read back as written, or that has too many groups.
-pub(super) fn check_user(user: &StampedUser) -> Result<(), Rejection> {
+pub(crate) fn check_user(user: &StampedUser) -> Result<(), Rejection> {
     let (given, limit) = (user.groups.len(), StampedUser::MAX_GROUPS);
     if given > limit {
         return Err(invalid_stamp(format!(
@@ -202,7 +202,7 @@ pub(super) fn check_user(user: &StampedUser) -> Result<(), Rejection> {
 }
 
 /// Refuses what can be no name in Kubernetes, and could not be told apart from another on disk.
-pub(super) fn check_kubernetes_name(field: &str, name: &str) -> Result<(), Rejection> {
+pub(crate) fn check_kubernetes_name(field: &str, name: &str) -> Result<(), Rejection> {
     let in_shape = |byte: u8| byte.is_ascii_graphic() && byte != b'/';
     if (1..=MAX_KUBERNETES_NAME_BYTES).contains(&name.len()) && name.bytes().all(in_shape) {
         return Ok(());
@@ -212,7 +212,7 @@ pub(super) fn check_kubernetes_name(field: &str, name: &str) -> Result<(), Rejec
 }
 
 /// Refuses a stamp that was made for something else.
-pub(super) fn bound<T: PartialEq + ToString + ?Sized>(what: &str, stamped: &T, actual: &T) -> Result<(), Rejection> {
+pub(crate) fn bound<T: PartialEq + ToString + ?Sized>(what: &str, stamped: &T, actual: &T) -> Result<(), Rejection> {
     if stamped == actual {
         return Ok(());
     }
@@ -225,12 +225,12 @@ pub(super) fn bound<T: PartialEq + ToString + ?Sized>(what: &str, stamped: &T, a
 }
 
 /// A stamp that does not hold.
-pub(super) fn invalid_stamp(detail: String) -> Rejection {
+pub(crate) fn invalid_stamp(detail: String) -> Rejection {
     Rejection::InvalidStamp { detail }
 }
 
 /// A field that breaks a limit.
-pub(super) fn invalid(field: &str, detail: impl Into<String>) -> Rejection {
+pub(crate) fn invalid(field: &str, detail: impl Into<String>) -> Rejection {
     Rejection::InvalidField {
         field: field.to_owned(),
         detail: detail.into(),
@@ -238,7 +238,7 @@ pub(super) fn invalid(field: &str, detail: impl Into<String>) -> Rejection {
 }
 
 /// Refuses a text that is too long.
-pub(super) fn check_length(field: &str, text: Option<&str>, limit: usize) -> Result<(), Rejection> {
+pub(crate) fn check_length(field: &str, text: Option<&str>, limit: usize) -> Result<(), Rejection> {
     match text.map(str::len) {
         Some(actual) if actual > limit => Err(invalid(field, format!("it has {actual} bytes, the limit is {limit}"))),
         Some(_) | None => Ok(()),
@@ -246,7 +246,7 @@ pub(super) fn check_length(field: &str, text: Option<&str>, limit: usize) -> Res
 }
 
 /// The full path of a key names a key or a config namespace, never both.
-pub(super) fn check_names_no_namespace<V: StateView>(
+pub(crate) fn check_names_no_namespace<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     key: &ConfigKey,
@@ -263,12 +263,12 @@ pub(super) fn check_names_no_namespace<V: StateView>(
 }
 
 /// Digest of the live value, where there is one.
-pub(super) fn live_digest(live: Option<&VersionHead>) -> Option<Digest> {
+pub(crate) fn live_digest(live: Option<&VersionHead>) -> Option<Digest> {
     live.and_then(|version| version.digest)
 }
 
 /// A digest that was given must be the one there is.
-pub(super) fn same_digest(expected: Digest, given: Digest) -> Result<(), Rejection> {
+pub(crate) fn same_digest(expected: Digest, given: Digest) -> Result<(), Rejection> {
     if expected == given {
         return Ok(());
     }
@@ -276,7 +276,7 @@ pub(super) fn same_digest(expected: Digest, given: Digest) -> Result<(), Rejecti
 }
 
 /// A version that is still there.
-pub(super) fn retained<V: StateView>(
+pub(crate) fn retained<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     key: &crate::ids::ConfigKey,
@@ -290,6 +290,6 @@ pub(super) fn retained<V: StateView>(
 }
 
 /// The id of a request that no object names: unique, since no two begin in one log entry.
-pub(super) fn id_of_entry<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {
+pub(crate) fn id_of_entry<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {
     RequestId::parse(&format!("pr-{}", context.at.index)).map_err(|error| invalid("id", error.to_string()))
 }

@@ -18,7 +18,7 @@ use super::caller::Caller;
 use super::context::{Context, Lineage, Step, Stop};
 
 /// The changes of one log entry, audit events included.
-pub(super) struct Journal {
+pub(crate) struct Journal {
     at: LogPosition,
     time: Timestamp,
     trace_id: Option<String>,
@@ -30,7 +30,7 @@ pub(super) struct Journal {
 }
 
 /// One transition, as the command describes it.
-pub(super) struct Transition {
+pub(crate) struct Transition {
     action: AuditAction,
     actor: AuditActor,
     resource: AuditResource,
@@ -41,7 +41,7 @@ pub(super) struct Transition {
 
 impl Transition {
     /// `action` by `principal` on a whole namespace.
-    pub(super) fn new(action: AuditAction, principal: &Principal, namespace: &NamespacePath) -> Self {
+    pub(crate) fn new(action: AuditAction, principal: &Principal, namespace: &NamespacePath) -> Self {
         Self {
             action,
             actor: AuditActor {
@@ -62,7 +62,7 @@ impl Transition {
     }
 
     /// By `caller`; `groups` of theirs gave the right.
-    pub(super) fn by(mut self, caller: &Caller, groups: BTreeSet<Principal>) -> Self {
+    pub(crate) fn by(mut self, caller: &Caller, groups: BTreeSet<Principal>) -> Self {
         self.actor = AuditActor {
             principal: caller.actor.principal.clone(),
             login: (caller.login != caller.actor.principal).then(|| caller.login.clone()),
@@ -74,19 +74,19 @@ impl Transition {
     }
 
     /// On one key.
-    pub(super) fn key(mut self, key: &ConfigKey) -> Self {
+    pub(crate) fn key(mut self, key: &ConfigKey) -> Self {
         self.resource.key = Some(key.clone());
         self
     }
 
     /// With what changed.
-    pub(super) fn change(mut self, change: AuditChange) -> Self {
+    pub(crate) fn change(mut self, change: AuditChange) -> Self {
         self.change = Some(change);
         self
     }
 
     /// On what `request` is about, and under it, as it is after the transition.
-    pub(super) fn of_request(mut self, request: &PublishRequest) -> Self {
+    pub(crate) fn of_request(mut self, request: &PublishRequest) -> Self {
         self.workflow = Some(AuditWorkflow {
             request_id: request.id.clone(),
             state: request.state,
@@ -102,14 +102,14 @@ impl Transition {
     }
 
     /// With what the person wrote.
-    pub(super) fn comment(mut self, comment: Option<&str>) -> Self {
+    pub(crate) fn comment(mut self, comment: Option<&str>) -> Self {
         self.comment = comment.map(str::to_owned);
         self
     }
 }
 
 impl Journal {
-    pub(super) fn new<V: StateView>(context: &Context<'_, V>) -> Self {
+    pub(crate) fn new<V: StateView>(context: &Context<'_, V>) -> Self {
         Self {
             at: context.at,
             time: context.time,
@@ -122,17 +122,17 @@ impl Journal {
     }
 
     /// Adds a row.
-    pub(super) fn put(&mut self, change: Change) {
+    pub(crate) fn put(&mut self, change: Change) {
         self.changes.push(change);
     }
 
     /// Adds rows.
-    pub(super) fn put_all(&mut self, changes: impl IntoIterator<Item = Change>) {
+    pub(crate) fn put_all(&mut self, changes: impl IntoIterator<Item = Change>) {
         self.changes.extend(changes);
     }
 
     /// Adds the event of one transition.
-    pub(super) fn record(&mut self, transition: Transition) {
+    pub(crate) fn record(&mut self, transition: Transition) {
         let Transition {
             action,
             actor,
@@ -164,7 +164,7 @@ impl Journal {
 
     /// Tells the webhooks of `lineage` about the transition recorded last. A target for which too much waits already is
     /// not told.
-    pub(super) fn tell<V: StateView>(
+    pub(crate) fn tell<V: StateView>(
         &mut self,
         context: &Context<'_, V>,
         lineage: &Lineage,
@@ -187,7 +187,7 @@ impl Journal {
     }
 
     /// The command is accepted.
-    pub(super) fn accept(self, outcome: Outcome) -> Accepted {
+    pub(crate) fn accept(self, outcome: Outcome) -> Accepted {
         let mut changes = self.changes;
         let told = self.told.into_values().map(Box::new);
         changes.extend(told.map(Change::PutTargetHealth));
@@ -196,7 +196,7 @@ impl Journal {
 }
 
 /// The record of the target of `delivery`.
-pub(super) fn health_of<V: StateView>(context: &Context<'_, V>, delivery: &Delivery) -> Step<TargetHealth, V> {
+pub(crate) fn health_of<V: StateView>(context: &Context<'_, V>, delivery: &Delivery) -> Step<TargetHealth, V> {
     let (namespace, target) = (&delivery.namespace, &delivery.target);
     let known = context.view.target_health(namespace, target.as_str());
     Ok(known

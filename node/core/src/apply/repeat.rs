@@ -15,7 +15,7 @@ use super::context::{Context, Step, Stop};
 const MOST_FORGOTTEN: usize = 4;
 
 /// The answer to the same call before; none if this is the first.
-pub(super) fn known<V: StateView>(context: &Context<'_, V>, proposal: &Proposal) -> Step<Option<Accepted>, V> {
+pub(crate) fn known<V: StateView>(context: &Context<'_, V>, proposal: &Proposal) -> Step<Option<Accepted>, V> {
     let Some(asked) = proposal.idempotency else {
         return Ok(None);
     };
@@ -28,7 +28,7 @@ pub(super) fn known<V: StateView>(context: &Context<'_, V>, proposal: &Proposal)
 }
 
 /// Remembers what came of a call that carries a key, and forgets a few that are too old to be repeated.
-pub(super) fn remember<V: StateView>(
+pub(crate) fn remember<V: StateView>(
     context: &Context<'_, V>,
     proposal: &Proposal,
     mut accepted: Accepted,

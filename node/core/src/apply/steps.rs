@@ -12,7 +12,7 @@ use super::context::Context;
 use super::journal::{Journal, Transition};
 
 /// One step of a request, taken at this log entry.
-pub(super) fn step<V: StateView>(
+pub(crate) fn step<V: StateView>(
     context: &Context<'_, V>,
     kind: StepKind,
     actor: &Principal,
@@ -30,7 +30,7 @@ pub(super) fn step<V: StateView>(
 }
 
 /// Ends an open request in the name of `caller`, or of the courier where nobody says so.
-pub(super) fn withdraw<V: StateView>(
+pub(crate) fn withdraw<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     (caller, comment): (Option<&Caller>, Option<&str>),

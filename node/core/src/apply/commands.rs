@@ -1,0 +1,49 @@
+//! Dispatch to the commands, one file each.
+
+mod access;
+mod cluster;
+mod entry;
+mod namespace;
+mod request;
+
+use crate::proposal::Command;
+use crate::state::StateView;
+
+use super::Accepted;
+use super::context::{Context, Step};
+
+pub(super) fn run<V: StateView>(context: &Context<'_, V>, command: &Command) -> Step<Accepted, V> {
+    match command {
+        Command::InitialiseCluster(command) => cluster::initialise_cluster::apply(context, command),
+        Command::RegisterStampKey(command) => access::register_stamp_key::apply(context, command),
+        Command::DeclareNamespace(command) => namespace::declare_namespace::apply(context, command),
+        Command::ReleaseNamespace(command) => namespace::release_namespace::apply(context, command),
+        Command::SubmitRequest(command) => request::submit_request::apply(context, command),
+        Command::ApproveRequest(command) => request::approve_request::apply(context, command),
+        Command::RejectRequest(command) => request::reject_request::apply(context, command),
+        Command::WithdrawRequest(command) => request::withdraw_request::apply(context, command),
+        Command::PutEntry(command) => entry::put_entry::apply(context, command),
+        Command::DeleteEntry(command) => entry::delete_entry::apply(context, command),
+        Command::PutDraft(command) => entry::put_draft::apply(context, command),
+        Command::DeleteDraft(command) => entry::delete_draft::apply(context, command),
+        Command::OpenRequest(command) => request::open_request::apply(context, command),
+        Command::PublishApproved(command) => request::publish_approved::apply(context, command),
+        Command::RollBackEntry(command) => entry::roll_back_entry::apply(context, command),
+        Command::PutNamespace(command) => namespace::put_namespace::apply(context, command),
+        Command::DeleteNamespace(command) => namespace::delete_namespace::apply(context, command),
+        Command::DescribeEntry(command) => entry::describe_entry::apply(context, command),
+        Command::PutSchema(command) => namespace::put_schema::apply(context, command),
+        Command::SetIdentity(command) => access::set_identity::apply(context, command),
+        Command::GovernCluster(command) => cluster::govern_cluster::apply(context, command),
+        Command::AddStampKey(command) => access::add_stamp_key::apply(context, command),
+        Command::IssueApiKey(command) => access::issue_api_key::apply(context, command),
+        Command::RevokeApiKey(command) => access::revoke_api_key::apply(context, command),
+        Command::RecordDelivery(command) => namespace::record_delivery::apply(context, command),
+        Command::NoteRotation(command) => entry::note_rotation::apply(context, command),
+        Command::RecoverCluster(command) => cluster::recover_cluster::apply(context, command),
+        Command::CompareReplicas(_) => cluster::compare_replicas::apply(context),
+        Command::RaiseClusterVersion(command) => cluster::raise_cluster_version::apply(context, *command),
+        #[cfg(feature = "next-version")]
+        Command::NextPutEntry(command) => entry::put_entry::apply(context, command),
+    }
+}

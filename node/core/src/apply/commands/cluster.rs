@@ -1,0 +1,7 @@
+//! Commands on the cluster as a whole.
+
+pub(super) mod compare_replicas;
+pub(super) mod govern_cluster;
+pub(super) mod initialise_cluster;
+pub(super) mod raise_cluster_version;
+pub(super) mod recover_cluster;

@@ -1,0 +1,90 @@
+//! Bootstraps the state: the cluster record, `/` with its admins and workflow floor, the first stamp key. Once.
+
+use std::collections::BTreeMap;
+
+use crate::access::Role;
+use crate::apply::Accepted;
+use crate::apply::context::{Context, Step, check_kubernetes_name, invalid};
+use crate::apply::governance::delegation::check_delegations;
+use crate::apply::governance::rules::{self, check_retention, check_root_admins, check_workflow};
+use crate::apply::governance::stamp_key;
+use crate::apply::journal::{Journal, Transition};
+use crate::audit::AuditAction;
+use crate::cluster::{ClusterRecord, FIRST_VERSION};
+use crate::ids::NamespacePath;
+use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings};
+use crate::outcome::{Outcome, Rejection};
+use crate::principal::Principal;
+use crate::proposal::InitialiseCluster;
+use crate::state::{Change, StateView};
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &InitialiseCluster) -> Step<Accepted, V> {
+    let outcome = Outcome::ClusterInitialised {
+        cluster_id: command.cluster_id.clone(),
+    };
+    if let Some(cluster) = context.known_cluster() {
+        if cluster.cluster_id == command.cluster_id {
+            return Ok(Accepted::unchanged(outcome));
+        }
+        let cluster_id = cluster.cluster_id.clone();
+        Err(Rejection::ClusterAlreadyInitialised { cluster_id })?;
+    }
+    check_kubernetes_name("metadata.namespace", &command.kubernetes_namespace)?;
+    check_kubernetes_name("metadata.name", &command.name)?;
+    check_workflow("defaults.workflow", command.workflow)?;
+    check_retention("defaults.historyRetention", command.history_retention)?;
+    command
+        .identity
+        .validate()
+        .map_err(|error| invalid("identity", error.to_string()))?;
+    check_root_admins("rootAdmins", &command.root_admins, &command.identity)?;
+    check_delegations(&command.delegations)?;
+    if let Some(key) = &command.stamp_key {
+        stamp_key::check(key, context.time)?;
+    }
+    let mut journal = Journal::new(context);
+    journal.put(Change::PutCluster(ClusterRecord {
+        cluster_id: command.cluster_id.clone(),
+        kubernetes_namespace: command.kubernetes_namespace.clone(),
+        name: command.name.clone(),
+        initialised_at: context.time,
+        identity: command.identity.clone(),
+        recoveries: Vec::new(),
+        version: FIRST_VERSION,
+        delegations: command.delegations.clone(),
+        governance_stamp: None,
+        governance_request: None,
+        identity_set_at: None,
+    }));
+    let root = root(context, command);
+    let change = rules::change(None, &root.settings);
+    journal.put(Change::PutNamespace(Box::new(root)));
+    if let Some(key) = &command.stamp_key {
+        journal.put(Change::PutStampKey(key.clone()));
+    }
+    let courier = Principal::courier();
+    let transition = Transition::new(AuditAction::ClusterInitialised, &courier, &NamespacePath::root());
+    journal.record(transition.change(change));
+    Ok(journal.accept(outcome))
+}
+
+fn root<V: StateView>(context: &Context<'_, V>, command: &InitialiseCluster) -> ConfigNamespace {
+    let admins = command.root_admins.iter().cloned().collect();
+    ConfigNamespace {
+        path: NamespacePath::root(),
+        claim: None,
+        settings: NamespaceSettings::governed(Governance {
+            roles: BTreeMap::from([(Role::Admin, admins)]),
+            workflow: Some(command.workflow),
+            history_retention: command.history_retention,
+            ..Governance::inherited()
+        }),
+        governance_stamp: None,
+        created_at: context.time,
+        created_by: Principal::courier(),
+        updated_at: context.time,
+        updated_by: Principal::courier(),
+        revision: context.at.index,
+        governance_request: None,
+    }
+}

@@ -1,0 +1,9 @@
+//! Commands on keys, their drafts and their versions.
+
+pub(super) mod delete_draft;
+pub(super) mod delete_entry;
+pub(super) mod describe_entry;
+pub(super) mod note_rotation;
+pub(super) mod put_draft;
+pub(super) mod put_entry;
+pub(super) mod roll_back_entry;

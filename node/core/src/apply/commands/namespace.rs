@@ -1,0 +1,8 @@
+//! Commands on config namespaces, their schemas and their webhooks.
+
+pub(super) mod declare_namespace;
+pub(super) mod delete_namespace;
+pub(super) mod put_namespace;
+pub(super) mod put_schema;
+pub(super) mod record_delivery;
+pub(super) mod release_namespace;

@@ -1,0 +1,96 @@
+//! Deletes a config namespace that holds nothing any more. Versions stay in the history; their numbers are not used again.
+
+use crate::access::Action;
+use crate::apply::Accepted;
+use crate::apply::context::{Context, Lineage, Step, Stop, check_may, granting_groups, invalid};
+use crate::apply::governance::rules;
+use crate::apply::journal::{Journal, Transition};
+use crate::audit::AuditAction;
+use crate::ids::NamespacePath;
+use crate::loosening::Loosening;
+use crate::namespace::{ConfigNamespace, Governance, each, may};
+use crate::outcome::{Outcome, Rejection};
+use crate::principal::Actor;
+use crate::proposal::DeleteNamespace;
+use crate::state::{Change, StateView};
+
+use super::put_namespace::check_revision;
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteNamespace) -> Step<Accepted, V> {
+    let caller = context.authenticated(&command.actor, &command.path)?;
+    let lineage = context.existing_lineage(&command.path)?;
+    check_may(&caller.actor, Action::DeleteNamespace, &lineage, &command.path)?;
+    if command.path.is_root() {
+        Err(invalid("path", "/ cannot be deleted"))?;
+    }
+    let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
+    check_revision(&command.path.to_string(), namespace.revision, command.expected_revision)?;
+    if let Some(claim) = &namespace.claim {
+        Err(Rejection::ManagedByKubernetes {
+            path: command.path.clone(),
+            owner: claim.to_string(),
+        })?;
+    }
+    check_disposable(context, &caller.actor, &lineage)?;
+    let groups = granting_groups(&caller.actor, Action::DeleteNamespace, &lineage);
+    let mut journal = Journal::new(context);
+    let transition = Transition::new(AuditAction::NamespaceDeleted, caller.principal(), &command.path);
+    let change = rules::ended(&namespace.settings);
+    journal.record(transition.by(&caller, groups).change(change));
+    journal.put(Change::DeleteNamespace(command.path.clone()));
+    Ok(journal.accept(Outcome::NamespaceDeleted {
+        path: command.path.clone(),
+    }))
+}
+
+/// Refuses to delete the first namespace of `lineage` where something is in it, or would get looser.
+pub(crate) fn check_disposable<V: StateView>(
+    context: &Context<'_, V>,
+    actor: &Actor,
+    lineage: &Lineage,
+) -> Step<(), V> {
+    let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
+    check_empty(context, actor, &namespace.path)?;
+    Ok(check_loosens_nothing(namespace, lineage)?)
+}
+
+/// What the namespace asks for beyond its ancestors would be gone, for its history and for whoever makes it again.
+fn check_loosens_nothing(namespace: &ConfigNamespace, lineage: &Lineage) -> Result<(), Rejection> {
+    let ancestors = lineage.get(1..).unwrap_or(&[]);
+    let mut last = namespace.clone();
+    if let Some(workflow) = &mut last.settings.governance.workflow {
+        // It keeps only what is below from rolling back at once, and nothing is.
+        workflow.rollback = None;
+    }
+    let loosened = rules::loosens(&last, &Governance::inherited(), ancestors);
+    if loosened.is_empty() {
+        return Ok(());
+    }
+    let (loosened, path) = (Loosening::in_a_line(&loosened), &namespace.path);
+    Err(rules::loosening(format!(
+        "{loosened}, if {path} is deleted; ask for that first, then delete it"
+    )))
+}
+
+fn check_empty<V: StateView>(context: &Context<'_, V>, actor: &Actor, path: &NamespacePath) -> Step<(), V> {
+    let below = context.view.namespaces_below(path).map_err(Stop::Fault)?;
+    let occupant = if let Some(child) = below.first() {
+        Some(
+            if may(each(&context.lineage(&child.path)?), actor, Action::ReadPublished) {
+                format!("the namespace {} below it", child.path)
+            } else {
+                "a namespace below it that you may not read".to_owned()
+            },
+        )
+    } else {
+        let occupant = context.view.occupant(path).map_err(Stop::Fault)?;
+        occupant.map(|occupant| occupant.to_string())
+    };
+    match occupant {
+        Some(occupant) => Err(Rejection::NamespaceNotEmpty {
+            path: path.clone(),
+            occupant,
+        })?,
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,8 @@
+//! Commands on publish requests.
+
+pub(super) mod approve_request;
+pub(super) mod open_request;
+pub(super) mod publish_approved;
+pub(super) mod reject_request;
+pub(super) mod submit_request;
+pub(super) mod withdraw_request;

@@ -1,0 +1,82 @@
+//! Ends an open request without a decision: its requester says so, or its object is gone.
+
+use crate::apply::Accepted;
+use crate::apply::caller::Caller;
+use crate::apply::context::{Context, Step, check_length, invalid, invalid_stamp, same_digest};
+use crate::apply::journal::Journal;
+use crate::apply::steps::withdraw;
+use crate::apply::workflow::review::verify_review;
+use crate::outcome::{Outcome, Rejection};
+use crate::proposal::{AuthenticatedReview, WithdrawCause, WithdrawRequest};
+use crate::publish_request::{Decision, PublishRequest, RequestState};
+use crate::stamp::ReviewStatement;
+use crate::state::StateView;
+
+/// Comment of the event when nobody withdrew the request by hand.
+const OBJECT_DELETED: &str = "object-deleted";
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRequest) -> Step<Accepted, V> {
+    let mut request = context.request(&command.request_id)?;
+    let (caller, comment) = match &command.cause {
+        // The courier says so, and ends nothing that came by no object.
+        WithdrawCause::ObjectDeleted if request.object.is_none() => {
+            Err(invalid("cause", "no object has asked for this request"))?
+        }
+        WithdrawCause::ObjectDeleted => (None, Some(OBJECT_DELETED)),
+        WithdrawCause::ByRequester(signed) => {
+            verify_review(context, signed, &request, Decision::Withdraw)?;
+            let caller = context.stamped(&signed.statement.user, &signed.key_id)?;
+            if !is_theirs(context, &caller, &request)? {
+                Err(invalid_stamp(not_theirs(&caller, &request)))?;
+            }
+            same_digest(request.digest, signed.statement.digest)?;
+            (Some(caller), signed.statement.comment.as_deref())
+        }
+        WithdrawCause::ByActor(AuthenticatedReview { actor, digest, comment }) => {
+            check_length("comment", comment.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
+            let caller = context.authenticated(actor, &request.namespace)?;
+            if !is_theirs(context, &caller, &request)? {
+                Err(Rejection::NotRequester {
+                    principal: caller.principal().clone(),
+                    requester: request.requested_by.clone(),
+                })?;
+            }
+            same_digest(request.digest, *digest)?;
+            (Some(caller), comment.as_deref())
+        }
+    };
+    match request.state {
+        RequestState::PendingReview | RequestState::Approved => {}
+        RequestState::Withdrawn => return Ok(unchanged(request)),
+        state @ (RequestState::Published | RequestState::Rejected | RequestState::Superseded) => match command.cause {
+            // An object may be deleted at any time; what was decided stays.
+            WithdrawCause::ObjectDeleted => return Ok(unchanged(request)),
+            WithdrawCause::ByRequester(_) | WithdrawCause::ByActor(_) => Err(Rejection::RequestNotPending { state })?,
+        },
+    }
+    let mut journal = Journal::new(context);
+    withdraw(context, &mut journal, (caller.as_ref(), comment), &mut request);
+    Ok(journal.accept(Outcome::Request(Box::new(request))))
+}
+
+/// Whether the person behind `caller` has asked: an alias may have become known since.
+fn is_theirs<V: StateView>(
+    context: &Context<'_, V>,
+    caller: &Caller,
+    request: &PublishRequest,
+) -> Result<bool, Rejection> {
+    let identity = &context.cluster()?.identity;
+    Ok(identity.canonical(&request.requested_by) == *caller.principal())
+}
+
+fn unchanged(request: PublishRequest) -> Accepted {
+    Accepted::unchanged(Outcome::Request(Box::new(request)))
+}
+
+fn not_theirs(caller: &Caller, request: &PublishRequest) -> String {
+    format!(
+        "only {} may withdraw this request, not {}",
+        request.requested_by,
+        caller.principal()
+    )
+}

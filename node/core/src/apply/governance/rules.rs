@@ -1,0 +1,385 @@
+//! What loosens governance and what tightens it, and the limits of its fields.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use crate::access::{Action, Role};
+use crate::apply::context::{Context, Lineage, Step, Stop, check_length, invalid};
+use crate::audit::AuditChange;
+use crate::cluster::ClusterGovernance;
+use crate::identity::Identity;
+use crate::ids::NamespacePath;
+use crate::loosening::Loosening;
+use crate::namespace::{
+    Channels, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, PublishMode, RoleAssignments,
+    RollbackMode, SchemaBinding, SchemaReference, Workflow, each, effective_channels, effective_retention,
+    effective_workflow, governance_digest, may,
+};
+use crate::outcome::Rejection;
+use crate::principal::{Actor, Principal, PrincipalKind};
+use crate::schema::MAX_SCHEMA_BYTES;
+use crate::state::StateView;
+use crate::webhook::WebhookTarget;
+
+/// A change of governance as the audit tells it, by digest of all its fields.
+pub(crate) fn change(before: Option<&NamespaceSettings>, after: &NamespaceSettings) -> AuditChange {
+    AuditChange {
+        previous_version: None,
+        new_version: None,
+        previous_digest: before.map(governance_digest),
+        new_digest: Some(governance_digest(after)),
+    }
+}
+
+/// The end of a namespace with these settings, as the audit tells it.
+pub(crate) fn ended(settings: &NamespaceSettings) -> AuditChange {
+    AuditChange {
+        new_digest: None,
+        ..change(Some(settings), settings)
+    }
+}
+
+/// Refuses settings that break a limit.
+pub(crate) fn check_settings(settings: &NamespaceSettings) -> Result<(), Rejection> {
+    let NamespaceSettings {
+        display_name,
+        description,
+        labels,
+        webhooks,
+        governance:
+            Governance {
+                owner,
+                inherit: _,
+                roles,
+                workflow,
+                schema,
+                history_retention,
+                goes_with_object: _,
+            },
+    } = settings;
+    check_length(
+        "displayName",
+        display_name.as_deref(),
+        NamespaceSettings::MAX_DISPLAY_NAME_BYTES,
+    )?;
+    check_length(
+        "description",
+        description.as_deref(),
+        NamespaceSettings::MAX_DESCRIPTION_BYTES,
+    )?;
+    check_length("owner", owner.as_deref(), Governance::MAX_OWNER_BYTES)?;
+    let subjects = roles.values().map(std::collections::BTreeSet::len).sum::<usize>();
+    if subjects > Governance::MAX_SUBJECTS {
+        let limit = Governance::MAX_SUBJECTS;
+        return Err(invalid(
+            "roles",
+            format!("{subjects} subjects given, the limit is {limit}"),
+        ));
+    }
+    check_labels(labels)?;
+    WebhookTarget::check_all(webhooks).map_err(|error| invalid("webhooks", error.to_string()))?;
+    if let Some(SchemaBinding::Inline(text)) = schema {
+        check_length("schema.inline", Some(text), MAX_SCHEMA_BYTES)?;
+    }
+    check_retention("historyRetention", *history_retention)?;
+    workflow.map_or(Ok(()), |workflow| check_workflow("workflow", workflow))
+}
+
+/// Refuses to keep fewer versions than the limit.
+pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) -> Result<(), Rejection> {
+    let least = HistoryRetention::LEAST_VERSIONS;
+    if retention.is_some_and(|retention| retention.versions < least) {
+        let field = format!("{field}.versions");
+        return Err(invalid(&field, format!("it must be at least {least}")));
+    }
+    Ok(())
+}
+
+fn check_labels(labels: &BTreeMap<String, String>) -> Result<(), Rejection> {
+    let (given, limit) = (labels.len(), NamespaceSettings::MAX_LABELS);
+    if given > limit {
+        return Err(invalid("labels", format!("{given} given, the limit is {limit}")));
+    }
+    labels.iter().try_for_each(|(name, value)| {
+        if name.is_empty() {
+            return Err(invalid("labels", "a name is empty"));
+        }
+        check_length("labels", Some(name), NamespaceSettings::MAX_LABEL_NAME_BYTES)?;
+        check_length("labels", Some(value), NamespaceSettings::MAX_LABEL_VALUE_BYTES)
+    })
+}
+
+/// Refuses to bind a schema that `actor` may not read, as if it were not there.
+pub(crate) fn check_new_schema<V: StateView>(
+    context: &Context<'_, V>,
+    actor: &Actor,
+    before: Option<&Governance>,
+    governance: &Governance,
+) -> Step<(), V> {
+    if let Some(reference) = governance.newly_bound(before)
+        && !may(each(&context.lineage(&reference.path)?), actor, Action::ReadPublished)
+    {
+        Err(schema_not_found(reference))?;
+    }
+    check_schema(context, governance)
+}
+
+fn schema_not_found(reference: &SchemaReference) -> Rejection {
+    Rejection::SchemaNotFound {
+        path: reference.path.clone(),
+        revision: reference.revision,
+    }
+}
+
+/// Refuses a binding to a revision that is not there.
+pub(crate) fn check_schema<V: StateView>(context: &Context<'_, V>, governance: &Governance) -> Step<(), V> {
+    match &governance.schema {
+        Some(SchemaBinding::Stored(reference)) => match context.view.schema(reference).map_err(Stop::Fault)? {
+            Some(_) => Ok(()),
+            None => Err(schema_not_found(reference))?,
+        },
+        Some(SchemaBinding::Inline(_)) | None => Ok(()),
+    }
+}
+
+/// Refuses a number of approvers that is out of range.
+pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Rejection> {
+    let limit = Workflow::MAX_APPROVERS;
+    if workflow
+        .channels
+        .is_some_and(|channels| !channels.kubernetes && !channels.http)
+    {
+        return Err(invalid(&format!("{field}.channels"), "at least one must be open"));
+    }
+    if (1..=limit).contains(&workflow.min_approvers) {
+        return Ok(());
+    }
+    let detail = format!("{} given, it must be 1 to {limit}", workflow.min_approvers);
+    Err(invalid(&format!("{field}.minApprovers"), detail))
+}
+
+/// A namespace may tighten the floor of its ancestors (nearest first), never loosen it; and it leaves each one below a channel.
+pub(crate) fn check_workflow_fits<V: StateView>(
+    context: &Context<'_, V>,
+    path: &NamespacePath,
+    workflow: Option<Workflow>,
+    ancestors: &Lineage,
+) -> Step<(), V> {
+    check_floor(workflow, ancestors)?;
+    let Some(open) = workflow.and_then(|workflow| workflow.channels) else {
+        return Ok(());
+    };
+    for below in context.view.namespaces_below(path).map_err(Stop::Fault)? {
+        let lineage = context.lineage(&below.path)?;
+        let own = below.own_workflow().and_then(|workflow| workflow.channels);
+        // Where nobody has said anything yet, the one that it is managed from is open, and what is said now would change it.
+        let is_unsaid = effective_workflow(each(&lineage)).channels.is_none();
+        let own = own.or_else(|| is_unsaid.then(|| effective_channels(each(&lineage))));
+        if own.is_some_and(|own| !((own.kubernetes && open.kubernetes) || (own.http && open.http))) {
+            let detail = format!("none would be left open in {}; change its channels first", below.path);
+            Err(invalid("workflow.channels", detail))?;
+        }
+    }
+    Ok(())
+}
+
+fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Rejection> {
+    let Some(own) = workflow else {
+        return Ok(());
+    };
+    for ancestor in each(ancestors) {
+        let Some(floor) = ancestor.own_workflow() else {
+            continue;
+        };
+        if floor.require_approval && !own.require_approval {
+            return Err(below_floor("workflow.requireApproval", "true", &ancestor.path));
+        }
+        if own.min_approvers < floor.min_approvers {
+            let least = floor.min_approvers.to_string();
+            return Err(below_floor("workflow.minApprovers", &least, &ancestor.path));
+        }
+        if floor.publish == Some(PublishMode::Manual) && own.publish == Some(PublishMode::Automatic) {
+            return Err(below_floor("workflow.publish", "manual", &ancestor.path));
+        }
+        if floor.rollback == Some(RollbackMode::Reviewed) && own.rollback == Some(RollbackMode::Instant) {
+            return Err(below_floor("workflow.rollback", "reviewed", &ancestor.path));
+        }
+        let (Some(open), Some(wanted)) = (floor.channels, own.channels) else {
+            continue;
+        };
+        if (wanted.kubernetes && !open.kubernetes) || (wanted.http && !open.http) {
+            return Err(below_floor("workflow.channels", "what is open there", &ancestor.path));
+        }
+    }
+    Ok(())
+}
+
+fn below_floor(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection {
+    Rejection::BelowFloor {
+        field: field.to_owned(),
+        floor: floor.to_owned(),
+        ancestor: ancestor.clone(),
+    }
+}
+
+/// Everything by which a change of `old` to `new` loosens governance. `ancestors` are those of the namespace.
+pub(crate) fn loosens(old: &ConfigNamespace, new: &Governance, ancestors: &Lineage) -> Vec<Loosening> {
+    let before = &old.settings.governance;
+    let mut renewed = old.clone();
+    renewed.settings.governance.workflow = new.workflow;
+    renewed.settings.governance.history_retention = new.history_retention;
+    let lineage = |own| std::iter::once(own).chain(each(ancestors));
+    let inherits =
+        (before.inherit != new.inherit).then(|| format!("inherit changes from {} to {}", before.inherit, new.inherit));
+    let (was, becomes) = (effective_workflow(lineage(old)), effective_workflow(lineage(&renewed)));
+    let were = effective_channels(lineage(old));
+    let are = match (was.channels, becomes.channels) {
+        (Some(_) | None, Some(are)) => are,
+        (None, None) => were,
+        // Where nothing is said, whoever manages a namespace decides: an object that adopts this one, or one below.
+        (Some(_), None) => Channels::BOTH,
+    };
+    let workflow = looser_workflow(was, becomes).chain(opened_channels(were, are));
+    let workflow = said_of("workflow", new.workflow.is_some(), workflow);
+    let retention = looser_retention(
+        effective_retention(lineage(old)),
+        effective_retention(lineage(&renewed)),
+    );
+    let retention = said_of(
+        "historyRetention",
+        new.history_retention.is_some(),
+        retention.into_iter(),
+    );
+    let roles = wider_roles(&before.roles, &new.roles).into_iter();
+    let lines = roles.chain(inherits).chain(workflow).chain(retention);
+    lines
+        .map(Loosening::said)
+        .chain(looser_schema(before.schema.as_ref(), new.schema.as_ref()))
+        .collect()
+}
+
+/// What `lines` say, in the words of the one who writes the field. Who takes it away says nothing of what is inherited then, which
+/// may change while others decide.
+fn said_of(field: &str, is_there: bool, lines: impl Iterator<Item = String>) -> Vec<String> {
+    let lines: Vec<String> = lines.collect();
+    if is_there || lines.is_empty() {
+        return lines;
+    }
+    vec![format!("{field} is taken away")]
+}
+
+/// How the workflow of a new namespace would be looser than what it would inherit; the floors are checked elsewhere.
+pub(crate) fn looser_than_inherited(new: &Governance, ancestors: &Lineage) -> Option<String> {
+    let was = effective_workflow(each(ancestors));
+    let becomes = new.workflow.map_or(was, |own| own.stricter(was));
+    let opens = match (was.channels, becomes.channels) {
+        (Some(were), Some(are)) => opened_channels(were, are).next(),
+        // Nothing was open before; both is more than the one where it will be managed from.
+        (None, Some(are)) => (are.kubernetes && are.http)
+            .then(|| "workflow.channels opens more than where it is managed from".to_owned()),
+        (Some(_) | None, None) => None,
+    };
+    looser_workflow(was, becomes).next().or(opens).or_else(|| {
+        new.workflow
+            .filter(|own| own.rollback == Some(RollbackMode::Instant) && !was.rolls_back_at_once())
+            .map(|_| "workflow.rollback becomes instant".to_owned())
+    })
+}
+
+fn looser_workflow(was: Workflow, becomes: Workflow) -> impl Iterator<Item = String> {
+    let (from, to) = (was.min_approvers, becomes.min_approvers);
+    let is_unreviewed = was.require_approval && !becomes.require_approval;
+    let is_automatic = was.waits_for_publisher() && !becomes.waits_for_publisher();
+    let is_instant = !was.rolls_back_at_once() && becomes.rolls_back_at_once();
+    let is_unsaid = was.rollback == Some(RollbackMode::Reviewed) && becomes.rollback.is_none();
+    let looser = [
+        is_unreviewed.then(|| "workflow.requireApproval is switched off".to_owned()),
+        (to < from).then(|| format!("workflow.minApprovers goes from {from} to {to}")),
+        is_automatic.then(|| "workflow.publish becomes automatic".to_owned()),
+        is_instant.then(|| "workflow.rollback becomes instant".to_owned()),
+        is_unsaid.then(|| "workflow.rollback may be instant below".to_owned()),
+    ];
+    looser.into_iter().flatten()
+}
+
+fn opened_channels(were: Channels, are: Channels) -> impl Iterator<Item = String> {
+    let opened = [
+        (are.kubernetes && !were.kubernetes).then_some("kubernetes"),
+        (are.http && !were.http).then_some("http"),
+    ];
+    opened
+        .into_iter()
+        .flatten()
+        .map(|channel| format!("workflow.channels opens {channel}"))
+}
+
+/// Whether another schema asks for less cannot be told from its text, so every change of one that holds may.
+fn looser_schema(before: Option<&SchemaBinding>, after: Option<&SchemaBinding>) -> Option<Loosening> {
+    match (before, after) {
+        (Some(before), Some(after)) if before != after => Some(Loosening::of_text("schema is another one", after)),
+        (Some(_), None) => Some(Loosening::said("schema is taken away".to_owned())),
+        (Some(_), Some(_)) | (None, Some(_) | None) => None,
+    }
+}
+
+/// What holds for a namespace gets shorter; none is for ever.
+pub(crate) fn looser_retention(before: Option<HistoryRetention>, after: Option<HistoryRetention>) -> Option<String> {
+    let after = after?;
+    let is_shorter = before.is_none_or(|before| after.versions < before.versions || after.days < before.days);
+    let HistoryRetention { versions, days } = after;
+    is_shorter.then(|| format!("historyRetention drops all but {versions} versions after {days} days"))
+}
+
+/// Each subject that gains a role, the strongest roles first; none when roles only shrink.
+fn wider_roles(before: &RoleAssignments, after: &RoleAssignments) -> Vec<String> {
+    let before = strongest_of_each(before);
+    let gains = |(subject, role): &(&Principal, Role)| before.get(subject).is_none_or(|was| was < role);
+    let mut wider: Vec<_> = strongest_of_each(after).into_iter().filter(gains).collect();
+    wider.sort_by_key(|(_, role)| Reverse(*role));
+    let said = wider
+        .into_iter()
+        .map(|(subject, role)| format!("{subject} becomes {role}"));
+    said.collect()
+}
+
+fn strongest_of_each(roles: &RoleAssignments) -> BTreeMap<&Principal, Role> {
+    let mut strongest = BTreeMap::new();
+    // Roles come weakest first, so that the strongest one stays.
+    for (role, subjects) in roles {
+        strongest.extend(subjects.iter().map(|subject| (subject, *role)));
+    }
+    strongest
+}
+
+/// A loosening that this person may not decide alone.
+pub(crate) fn loosening(detail: String) -> Rejection {
+    Rejection::LooseningNeedsApproval { detail }
+}
+
+/// Refuses admins of `/` among whom there is nobody who could ever agree to another one. Who is in a group is not known here.
+pub(crate) fn check_root_admins<'a>(
+    field: &str,
+    admins: impl IntoIterator<Item = &'a Principal>,
+    identity: &Identity,
+) -> Result<(), Rejection> {
+    let admins: Vec<_> = admins.into_iter().collect();
+    let given = admins.len();
+    let limit = ClusterGovernance::MAX_ROOT_ADMINS;
+    if !(1..=limit).contains(&given) {
+        return Err(invalid(
+            field,
+            format!("{given} admins of / given, 1 to {limit} are needed"),
+        ));
+    }
+    if !has_person(admins, identity) {
+        let detail = "only machines given, which agree to nothing: name a person or a group of people too";
+        return Err(invalid(field, detail));
+    }
+    Ok(())
+}
+
+/// True if somebody among `admins` can agree to something by `identity`.
+pub(crate) fn has_person<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
+    let mut admins = admins.into_iter();
+    admins.any(|admin| admin.kind == PrincipalKind::Group || identity.is_human(admin))
+}

@@ -1,0 +1,7 @@
+//! The life cycle of a publish request, shared by the commands: open, review, decide, publish.
+
+pub(super) mod decide;
+pub(super) mod go_live;
+pub(super) mod opening;
+pub(super) mod publish;
+pub(super) mod review;

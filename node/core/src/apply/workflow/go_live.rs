@@ -1,0 +1,184 @@
+//! Carries out what was approved: a version of the key, or new governance of the namespace.
+
+use crate::access::Action;
+use crate::apply::caller::Caller;
+use crate::apply::context::{Context, Lineage, Step, granting_groups, invalid, live_digest};
+use crate::apply::governance::enact::{self, Enacted};
+use crate::apply::journal::{Journal, Transition};
+use crate::apply::steps::step;
+use crate::apply::validation::{Judged, check, check_protected};
+use crate::audit::{AuditAction, AuditChange};
+use crate::outcome::Rejection;
+use crate::principal::Principal;
+use crate::publish_request::{
+    GovernanceChange, Operation, PublishRequest, RequestSpec, RequestState, Step as RequestStep, StepKind, Subject,
+};
+use crate::schema::KeyRules;
+use crate::state::StateView;
+use crate::verdict::Verdict;
+use crate::webhook::WebhookEvent;
+
+use super::opening::applied_spec;
+use super::publish::{NewVersion, check_not_final, publish};
+
+/// In whose name a request is carried out.
+#[derive(Clone, Copy)]
+pub(crate) enum Publisher<'a> {
+    /// That of the last approver; how they approved is said by the event of their approval.
+    LastApprover(&'a Principal),
+    /// That of someone who publishes by hand and may say why.
+    ByHand(&'a Caller, Option<&'a str>),
+}
+
+impl<'a> Publisher<'a> {
+    fn principal(self) -> &'a Principal {
+        match self {
+            Self::LastApprover(principal) => principal,
+            Self::ByHand(caller, _) => caller.principal(),
+        }
+    }
+
+    fn step<V: StateView>(self, context: &Context<'_, V>) -> RequestStep {
+        let comment = match self {
+            Self::LastApprover(_) => None,
+            Self::ByHand(_, comment) => comment,
+        };
+        step(context, StepKind::Published, self.principal(), comment)
+    }
+
+    /// `action` on what `request` is about, as the audit tells it.
+    fn transition(self, action: AuditAction, request: &PublishRequest, lineage: &Lineage) -> Transition {
+        let transition = Transition::new(action, self.principal(), &request.namespace).of_request(request);
+        match self {
+            Self::LastApprover(_) => transition,
+            Self::ByHand(caller, comment) => {
+                let groups = granting_groups(&caller.actor, Action::Publish, lineage);
+                transition.by(caller, groups).comment(comment)
+            }
+        }
+    }
+}
+
+/// A request that is approved and whose base has not moved.
+pub(crate) struct GoingLive<'a> {
+    pub(crate) request: &'a mut PublishRequest,
+    pub(crate) lineage: &'a Lineage,
+    pub(crate) publisher: Publisher<'a>,
+    pub(crate) approvers: Vec<Principal>,
+    pub(crate) verdict: Option<&'a Verdict>,
+}
+
+/// Carries the request out.
+pub(crate) fn go_live<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    going: GoingLive<'_>,
+) -> Step<(), V> {
+    match going.request.subject.clone() {
+        Subject::Key(spec) => publish_key(context, journal, going, &spec),
+        Subject::Governance(change) => enact(context, journal, going, &change),
+    }
+}
+
+fn publish_key<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    going: GoingLive<'_>,
+    spec: &RequestSpec,
+) -> Step<(), V> {
+    let GoingLive {
+        request,
+        lineage,
+        publisher,
+        approvers,
+        verdict,
+    } = going;
+    let key = &spec.key;
+    let live = context.live(&request.namespace, key)?;
+    let judged = Judged {
+        namespace: &request.namespace,
+        lineage,
+        live: live.as_ref().map_or(0, |version| version.number),
+    };
+    let rules = check(context, &judged, verdict)?;
+    let value = request.new_value().cloned();
+    if let Some(value) = &value {
+        check_not_final(context, lineage, key)?;
+        check_protected(&rules, key, value)?;
+    }
+    let is_sensitive = is_sensitive(&rules, request);
+    let request_id = request.id.clone();
+    let new = NewVersion {
+        namespace: &request.namespace,
+        key,
+        live: judged.live,
+        value,
+        published_by: publisher.principal(),
+        request_id: Some(&request_id),
+        approvers,
+        is_sensitive,
+    };
+    let version = publish(context, journal, lineage, new)?;
+    request.state = RequestState::Published;
+    request.published_version = Some(version.number);
+    request.is_sensitive = is_sensitive;
+    request.steps.push(publisher.step(context));
+    journal.put_all(applied_spec(request));
+    let change = AuditChange {
+        previous_version: live.as_ref().map(|version| version.number),
+        new_version: Some(version.number),
+        previous_digest: live_digest(live.as_ref()),
+        new_digest: version.digest,
+    };
+    let transition = publisher.transition(AuditAction::ConfigPublished, request, lineage);
+    journal.record(transition.change(change));
+    journal.tell(context, lineage, told(spec.operation))
+}
+
+fn is_sensitive(rules: &KeyRules, request: &PublishRequest) -> bool {
+    rules.hidden() || request.is_sensitive
+}
+
+fn told(operation: Operation) -> WebhookEvent {
+    match operation {
+        Operation::Put | Operation::Delete | Operation::Govern => WebhookEvent::Published,
+        Operation::Rollback => WebhookEvent::RolledBack,
+    }
+}
+
+fn enact<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    going: GoingLive<'_>,
+    change: &GovernanceChange,
+) -> Step<(), V> {
+    let GoingLive {
+        request,
+        lineage,
+        publisher,
+        approvers: _,
+        verdict: _,
+    } = going;
+    let namespace = lineage.first().ok_or_else(|| not_there(request))?;
+    let enacted = match change {
+        GovernanceChange::Settings(change) => {
+            enact::settings(context, journal, namespace, &request.requested_by, change)?
+        }
+        GovernanceChange::Entry { key, meta } => enact::entry(context, journal, namespace, key, meta)?,
+        GovernanceChange::Identity(identity) => enact::identity(context, journal, identity)?,
+        GovernanceChange::StampKey(key) => enact::stamp_key(context, journal, key)?,
+        GovernanceChange::Cluster(change) => {
+            enact::cluster(context, journal, namespace, &request.requested_by, change)?
+        }
+    };
+    request.state = RequestState::Published;
+    request.steps.push(publisher.step(context));
+    let Enacted { action, change } = enacted;
+    let transition = publisher.transition(action, request, lineage);
+    journal.record(transition.change(change));
+    Ok(())
+}
+
+fn not_there(request: &PublishRequest) -> Rejection {
+    invalid("namespace", format!("{} is gone", request.namespace))
+}

@@ -1,0 +1,153 @@
+//! Makes a value live, or deletes it: the next version of its key, and the key's new head. Old versions may go.
+
+use crate::apply::context::{Context, Lineage, Step, Stop};
+use crate::apply::journal::Journal;
+use crate::apply::validation::schema_revision;
+use crate::digest::Digest;
+use crate::entry::{ConfigEntry, EntryMeta, Version, VersionHead};
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::namespace::{HistoryRetention, each, effective_retention, inherited};
+use crate::outcome::Rejection;
+use crate::principal::Principal;
+use crate::state::{Change, StateView};
+use crate::value::ConfigValue;
+
+/// Most versions that one publish drops, so that a new retention does not stop the log.
+const MAX_DROPPED: u64 = 16;
+const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
+
+/// What goes live.
+pub(crate) struct NewVersion<'a> {
+    pub(crate) namespace: &'a NamespacePath,
+    pub(crate) key: &'a ConfigKey,
+    /// Number of the version that is live before, 0 for none.
+    pub(crate) live: u64,
+    /// None for a tombstone.
+    pub(crate) value: Option<ConfigValue>,
+    pub(crate) published_by: &'a Principal,
+    pub(crate) request_id: Option<&'a RequestId>,
+    pub(crate) approvers: Vec<Principal>,
+    pub(crate) is_sensitive: bool,
+}
+
+/// Writes the version and makes it live. Numbers go up by one and are never given twice.
+pub(crate) fn publish<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    lineage: &Lineage,
+    new: NewVersion<'_>,
+) -> Step<VersionHead, V> {
+    let before = context.entry_of(new.namespace, new.key, new.live)?;
+    let (last, oldest, meta, noted) = before.map_or((0, 1, EntryMeta::default(), 0), |entry| {
+        (
+            entry.last_version,
+            entry.oldest_version,
+            entry.meta,
+            entry.rotation_noted,
+        )
+    });
+    let version = Version {
+        namespace: new.namespace.clone(),
+        key: new.key.clone(),
+        number: last + 1,
+        digest: new.value.as_ref().map(ConfigValue::digest),
+        value: new.value,
+        published_at: context.time,
+        published_by: new.published_by.clone(),
+        request_id: new.request_id.cloned(),
+        approvers: new.approvers,
+        position: context.at,
+        is_sensitive: new.is_sensitive,
+        schema_revision: schema_revision(lineage),
+    };
+    let mut entry = ConfigEntry {
+        namespace: version.namespace.clone(),
+        key: version.key.clone(),
+        live: version.value.is_some().then_some(version.number),
+        last_version: version.number,
+        oldest_version: oldest,
+        meta,
+        rotation_noted: noted,
+    };
+    let head = version.head();
+    journal.put(Change::PutVersion(Box::new(version)));
+    if let Some(retention) = effective_retention(each(lineage)) {
+        drop_old_versions(context, journal, &mut entry, retention)?;
+    }
+    journal.put(Change::PutEntry(entry));
+    journal.put(Change::PutContentRevision {
+        path: new.namespace.clone(),
+        revision: context.at.index,
+    });
+    drop_draft(context, journal, new.namespace, new.key, head.digest)?;
+    Ok(head)
+}
+
+/// Drops versions over both limits, oldest first. The new version is live, so the one before it is the last that stays.
+fn drop_old_versions<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    entry: &mut ConfigEntry,
+    retention: HistoryRetention,
+) -> Step<(), V> {
+    let kept = u64::from(retention.versions.max(HistoryRetention::LEAST_VERSIONS));
+    let newest_to_go = entry.last_version.saturating_sub(kept);
+    let end = newest_to_go.min(entry.oldest_version.saturating_add(MAX_DROPPED - 1));
+    let youngest = context.time.as_millis() - i64::from(retention.days) * MS_PER_DAY;
+    while entry.oldest_version <= end {
+        let number = entry.oldest_version;
+        let found = context.view.version(&entry.namespace, &entry.key, number);
+        let is_young = found
+            .map_err(Stop::Fault)?
+            .is_some_and(|version| version.published_at.as_millis() > youngest);
+        if is_young {
+            break;
+        }
+        if !entry.meta.pins.contains(&number) {
+            journal.put(Change::DeleteVersion {
+                namespace: entry.namespace.clone(),
+                key: entry.key.clone(),
+                number,
+            });
+        }
+        entry.oldest_version = number + 1;
+    }
+    Ok(())
+}
+
+/// A draft that has become the version is no draft any more.
+fn drop_draft<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    published: Option<Digest>,
+) -> Step<(), V> {
+    let draft = context.view.draft(namespace, key).map_err(Stop::Fault)?;
+    if draft.is_some_and(|draft| Some(draft.value.digest()) == published) {
+        journal.put(Change::DeleteDraft {
+            namespace: namespace.clone(),
+            key: key.clone(),
+        });
+    }
+    Ok(())
+}
+
+/// Refuses a key that a namespace above, from which this one inherits, keeps for itself.
+pub(crate) fn check_not_final<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    key: &ConfigKey,
+) -> Step<(), V> {
+    for ancestor in inherited(each(lineage)).skip(1) {
+        let entry = context.described_entry(&ancestor.path, key)?;
+        let is_kept = entry.is_some_and(|entry| entry.meta.is_final && entry.live.is_some());
+        if is_kept {
+            Err(Rejection::FinalKey {
+                key: key.clone(),
+                ancestor: ancestor.path.clone(),
+            })?;
+        }
+    }
+    Ok(())
+}
