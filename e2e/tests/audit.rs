@@ -1,21 +1,9 @@
 //! What a cluster exports after any history convinces the second verifier; what was altered, or breaks a rule, does not.
 
-#[path = "../../node/core/tests/core/acts.rs"]
-mod acts;
 #[path = "audit/alter.rs"]
 mod alter;
-#[path = "../../node/core/tests/core/builders.rs"]
-#[expect(dead_code, reason = "the tests of the rules use the rest")]
-mod builders;
-#[path = "../../node/core/tests/core/calls.rs"]
-mod calls;
-#[path = "../../node/core/tests/core/history.rs"]
-mod history;
 #[path = "audit/workflows.rs"]
 mod workflows;
-#[path = "../../node/core/tests/core/world.rs"]
-#[expect(dead_code, reason = "the tests of the rules use the rest")]
-mod world;
 
 use confman_api::audit::{AuditBegin, AuditEnd, AuditLine};
 use confman_core::access::Role;
@@ -23,12 +11,12 @@ use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::digest::Digest;
 use confman_core::ids::NamespacePath;
 use confman_e2e::audit::{Anchor, Report, verify};
+use confman_testing::acts::any_history;
+use confman_testing::builders::{UNREVIEWED, cluster_id, governance, path, seconds, spec, workflow};
+use confman_testing::world::World;
 use proptest::prelude::*;
 
-use crate::acts::any_history;
 use crate::alter::{Altered, edits, moves, rechained, with_its_hash};
-use crate::builders::{UNREVIEWED, cluster_id, governance, path, seconds, spec, workflow};
-use crate::world::World;
 
 /// The export of `world` with the events that `is_shown`.
 fn export(world: &World, is_shown: impl Fn(&AuditEvent) -> bool) -> Vec<String> {

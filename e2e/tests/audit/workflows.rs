@@ -3,11 +3,11 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use confman_core::audit::{AuditAction, AuditEvent};
+use confman_testing::acts::{History, any_history};
+use confman_testing::history::play;
 use proptest::strategy::{Strategy as _, ValueTree as _};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-use crate::acts::{History, any_history};
-use crate::history::play;
 use crate::{export, judge};
 
 /// Requests that are followed to their end unless `CONFMAN_WORKFLOWS` says how many.

@@ -9,9 +9,8 @@ use confman_core::principal::Principal;
 use confman_core::proposal::{Command, ReleaseNamespace};
 use confman_core::publish_request::Decision;
 use confman_core::state::StateView as _;
-
-use crate::builders::{KEY, claim, governance, path, reviewing, seconds, settings, sign, verdict, workflow};
-use crate::world::World;
+use confman_testing::builders::{KEY, claim, governance, path, reviewing, seconds, settings, sign, verdict, workflow};
+use confman_testing::world::World;
 
 /// A trail with every kind of event that a reviewed change can leave.
 fn world() -> World {

@@ -4,10 +4,10 @@ use confman_core::access::Role;
 use confman_core::digest::Digest;
 use confman_core::proposal::{Command, DeclareNamespace, ReleaseNamespace};
 use confman_core::state::Change;
+use confman_testing::builders::{KEY, claim, path, seconds, settings, sign, verdict, workflow};
+use confman_testing::world::World;
 
-use crate::builders::{KEY, claim, path, seconds, settings, sign, verdict, workflow};
 use crate::governance::{payments, take, with};
-use crate::world::World;
 
 #[test]
 fn an_older_declaration_does_not_come_back() {

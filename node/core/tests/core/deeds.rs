@@ -10,10 +10,10 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeleteDraft, Review, ReviewRequest};
 use confman_core::publish_request::{GovernanceChange, Operation, PublishRequest, RequestState, Subject};
 use confman_core::state::StateView as _;
+use confman_testing::world::{Entry, World, changes_something};
 
 use crate::invariants::sampled;
 use crate::judge::version_of;
-use crate::world::{Entry, World, changes_something};
 
 /// What must be done, and how often at least in so many histories.
 const LEAST: [(&str, usize); 23] = [

@@ -8,9 +8,8 @@ use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, seen};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, Governance, inherited};
 use confman_core::principal::Principal;
+use confman_testing::builders::{key, path, seconds, settings};
 use proptest::prelude::*;
-
-use crate::builders::{key, path, seconds, settings};
 
 /// Version and finality of each live key of a namespace.
 type Keys = BTreeMap<ConfigKey, (u64, bool)>;

@@ -6,9 +6,10 @@ use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, ReleaseNamespace};
 use confman_core::publish_request::Decision;
 use confman_core::state::StateView as _;
-
-use crate::builders::{KEY, UNREVIEWED, claim, governance, path, reviewing, sign, subject, verdict, workflow, writing};
-use crate::world::World;
+use confman_testing::builders::{
+    KEY, UNREVIEWED, claim, governance, path, reviewing, sign, subject, verdict, workflow, writing,
+};
+use confman_testing::world::World;
 
 /// Governance of `/payments` in [`World::with_payments`], with a workflow.
 pub(crate) fn payments(own: Option<Workflow>) -> Governance {

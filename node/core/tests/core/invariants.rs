@@ -9,15 +9,15 @@ use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, Proposal};
 use confman_core::publish_request::RequestState;
 use confman_core::state::Change;
+use confman_testing::acts::any_history;
+use confman_testing::builders::reason;
+use confman_testing::history::play;
+use confman_testing::world::{World, changes_something};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::TestRunner;
 
-use crate::acts::any_history;
-use crate::builders::reason;
-use crate::history::play;
 use crate::judge::Judge;
-use crate::world::{World, changes_something};
 
 fn config() -> ProptestConfig {
     ProptestConfig {
@@ -213,7 +213,7 @@ fn histories_lose_rights_between_an_approval_and_the_decision() {
 #[test]
 fn the_judge_is_no_yes_man() {
     let worlds: Vec<World> = sampled(16).collect();
-    let condemned = |change: fn(&mut Vec<crate::world::Entry>)| {
+    let condemned = |change: fn(&mut Vec<confman_testing::world::Entry>)| {
         let mut caught = 0;
         for world in &worlds {
             let mut log = world.log.clone();
@@ -229,7 +229,7 @@ fn the_judge_is_no_yes_man() {
         caught
     };
     assert_eq!(condemned(|_| {}), 0);
-    let without_first_approvals = |log: &mut Vec<crate::world::Entry>| {
+    let without_first_approvals = |log: &mut Vec<confman_testing::world::Entry>| {
         let mut seen = BTreeSet::new();
         log.retain(|entry| {
             let Command::ApproveRequest(review) = &entry.proposal.command else {
@@ -244,7 +244,7 @@ fn the_judge_is_no_yes_man() {
         condemned(without_first_approvals) > 0,
         "an approval that is missing is missed"
     );
-    let under_a_higher_floor = |log: &mut Vec<crate::world::Entry>| {
+    let under_a_higher_floor = |log: &mut Vec<confman_testing::world::Entry>| {
         if let Command::InitialiseCluster(initialise) = &mut log[0].proposal.command {
             initialise.workflow.min_approvers = 16;
         }

@@ -7,6 +7,7 @@ mod rights;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use asked::Asked;
 use confman_core::access::Role;
 use confman_core::entry::Version;
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath};
@@ -17,12 +18,9 @@ use confman_core::proposal::{Command, InitialiseCluster, PutDraft};
 use confman_core::stamp::{Signed, Statement};
 use confman_core::state::Change;
 use confman_core::value::ConfigValue;
+use confman_testing::builders::signing_key;
+use confman_testing::world::{Entry, changes_something};
 use ed25519_dalek::{Signature, Verifier as _};
-
-use crate::builders::signing_key;
-use crate::world::{Entry, changes_something};
-
-use asked::Asked;
 use keys::{Keys, Place, place};
 use pending::Pending;
 use rights::Rights;

@@ -7,12 +7,11 @@ use confman_core::proposal::{Command, DeclareNamespace, InitialiseCluster, Regis
 use confman_core::publish_request::{Decision, RequestSpec};
 use confman_core::stamp::{StampKeyStatement, StampedUser};
 use confman_core::value::ConfigValue;
-
-use crate::builders::{
+use confman_testing::builders::{
     KEY, KEY_DAYS, cluster_id, governance, initialise, path, reviewing, seconds, settings, sign, spec, stamp_key,
     subject, user, value, verdict, workflow,
 };
-use crate::world::World;
+use confman_testing::world::World;
 
 fn text(bytes: usize) -> String {
     "x".repeat(bytes)
@@ -224,7 +223,7 @@ fn kubernetes_names_are_names() {
 
 fn claim_with(change: impl FnOnce(&mut Claim)) -> String {
     let mut world = World::new();
-    let mut claim = crate::builders::claim("payments");
+    let mut claim = confman_testing::builders::claim("payments");
     change(&mut claim);
     let governance: Governance = governance(&[]);
     let statement = world.governance_statement("root", "/payments", &claim.name, &governance);

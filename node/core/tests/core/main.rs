@@ -1,15 +1,11 @@
 //! The rules, from outside: scenarios, exhaustive tables, invariants over random histories, and shared vectors.
 
-mod acts;
 mod audit_trail;
-mod builders;
-mod calls;
 mod declarations;
 mod deeds;
 mod diffs;
 mod effective;
 mod governance;
-mod history;
 mod invariants;
 mod judge;
 mod limits;
@@ -29,4 +25,3 @@ mod transitions;
 mod values;
 mod vectors;
 mod webhooks;
-mod world;

@@ -10,6 +10,7 @@ mod heard;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use act::Act;
 use confman_core::access::Role;
 use confman_core::apply::apply;
 use confman_core::identity::Identity;
@@ -20,12 +21,10 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, Proposal, PutNamespace};
 use confman_core::publish_request::RequestState;
 use confman_core::state::Change;
-
-use crate::builders::{governance, initialise, path, seconds, settings, workflow};
-use crate::judge::version_of;
-
-use act::Act;
+use confman_testing::builders::{governance, initialise, path, seconds, settings, workflow};
 use heard::Heard;
+
+use crate::judge::version_of;
 
 /// Every login, and who is behind it.
 const LOGINS: [(&str, &str); 5] = [

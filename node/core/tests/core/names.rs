@@ -8,9 +8,8 @@ use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, RequestId, Timestam
 use confman_core::namespace::Governance;
 use confman_core::principal::{Actor, Principal, PrincipalKind};
 use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
-
-use crate::builders::{caller, governance, key, path, settings, spec, verdict, workflow, writing};
-use crate::world::World;
+use confman_testing::builders::{caller, governance, key, path, settings, spec, verdict, workflow, writing};
+use confman_testing::world::World;
 
 #[test]
 fn a_path_is_a_slash_and_segments() {
@@ -177,7 +176,7 @@ fn a_full_path_never_names_a_key_and_a_namespace() {
         .expect("a declaration");
     let taken = world.submit_spec("ada", "r2", spec("payments", "limit", "1"));
     assert_eq!(verdict(&taken), "NameTaken", "a key where a namespace is");
-    let mut unreviewed = World::with_floor(crate::builders::UNREVIEWED);
+    let mut unreviewed = World::with_floor(confman_testing::builders::UNREVIEWED);
     unreviewed
         .declare("root", "/payments", "payments", governance(&[]))
         .expect("a declaration");
@@ -200,7 +199,7 @@ fn a_full_path_never_names_a_key_and_a_namespace() {
 
 #[test]
 fn what_somebody_may_not_read_is_not_named_to_them() {
-    let mut world = World::with_floor(crate::builders::UNREVIEWED);
+    let mut world = World::with_floor(confman_testing::builders::UNREVIEWED);
     let hidden = Governance {
         inherit: false,
         ..governance(&[])

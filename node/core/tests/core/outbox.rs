@@ -11,9 +11,8 @@ use confman_core::webhook::{
     Delivery, DeliveryResult, SecretSource, TargetName, WebhookEvent, WebhookFormat, WebhookHeaders, WebhookTarget,
     WebhookUrl,
 };
-
-use crate::builders::{caller, governance, path, settings, workflow, writing};
-use crate::world::World;
+use confman_testing::builders::{caller, governance, path, settings, workflow, writing};
+use confman_testing::world::World;
 
 const REFUSED: DeliveryResult = DeliveryResult::Refused {
     status: 500,

@@ -13,8 +13,7 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{AuthenticatedReview, Command, Proposal, PutNamespace, Review, ReviewRequest};
 use confman_core::publish_request::RequestState;
 use confman_core::state::StateView as _;
-
-use crate::builders::{governance, initialise, seconds, settings, workflow};
+use confman_testing::builders::{governance, initialise, seconds, settings, workflow};
 
 const ADMINS: [&str; 2] = ["ann", "amy"];
 /// Who may become a viewer: each is a loosening of its own.

@@ -10,11 +10,10 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, IssueApiKey, Precondition, PutDraft, PutNamespace, PutSchema};
 use confman_core::publish_request::Decision;
 use confman_core::state::StateView as _;
-
-use crate::builders::{
+use confman_testing::builders::{
     UNREVIEWED, caller, governance, key, path, seconds, settings, spec, subject, user, value, verdict, writing,
 };
-use crate::world::World;
+use confman_testing::world::World;
 
 /// Where a role is held, seen from the namespace in question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -250,7 +249,7 @@ fn attempt(world: &mut World, name: &str, command: &str) -> String {
         }
         "tighten" => {
             let mut tighter = stored(world, &path("/a/b")).settings.governance;
-            tighter.workflow = Some(crate::builders::workflow(3));
+            tighter.workflow = Some(confman_testing::builders::workflow(3));
             world.declare(name, "/a/b", "b", tighter)
         }
         "declare below" => world.declare(name, "/a/b/c", "c", governance(&[])),

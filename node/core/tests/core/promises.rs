@@ -11,13 +11,13 @@ use confman_core::schema::KeyRules;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
-
-use crate::builders::{
+use confman_testing::builders::{
     UNREVIEWED, caller, governance, path, reviewing_over_http, spec, subject, value, verdict, workflow, writing,
 };
+use confman_testing::world::{Entry, World};
+
 use crate::scenario::{played, run};
 use crate::scenarios;
-use crate::world::{Entry, World};
 
 /// Plays the scenarios of these files.
 fn kept_by(names: &[&str]) {

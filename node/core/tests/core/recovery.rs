@@ -8,9 +8,8 @@ use confman_core::proposal::{Command, CompareReplicas, RaiseClusterVersion, Reco
 use confman_core::publish_request::RequestState;
 use confman_core::stamp::GovernanceStatement;
 use confman_core::state::StateView as _;
-
-use crate::builders::{KEY, KEY_DAYS, cluster_id, governance, seconds, sign, stamp_key, verdict, workflow};
-use crate::world::World;
+use confman_testing::builders::{KEY, KEY_DAYS, cluster_id, governance, seconds, sign, stamp_key, verdict, workflow};
+use confman_testing::world::World;
 
 fn recovery(world: &World, id: &str) -> Command {
     Command::RecoverCluster(RecoverCluster {

@@ -8,12 +8,11 @@ use confman_core::outcome::Rejection;
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use confman_core::reviewers::{approvals, eligible_subjects, waits_for};
 use confman_core::state::StateView as _;
+use confman_testing::acts::{PEOPLE, any_history};
+use confman_testing::builders::{KEY, path, reviewing, sign, spec, user, workflow};
+use confman_testing::history::play;
+use confman_testing::world::World;
 use proptest::prelude::*;
-
-use crate::acts::{PEOPLE, any_history};
-use crate::builders::{KEY, path, reviewing, sign, spec, user, workflow};
-use crate::history::play;
-use crate::world::World;
 
 fn lineage(world: &World, request: &PublishRequest) -> Vec<Arc<ConfigNamespace>> {
     let at = &request.namespace;

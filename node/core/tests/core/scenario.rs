@@ -22,10 +22,9 @@ use confman_core::digest::Digest;
 use confman_core::idempotency::Idempotency;
 use confman_core::outcome::Outcome;
 use confman_core::state::StateView as _;
+use confman_testing::builders::{action_name, key, path, reason, seconds, user};
+use confman_testing::world::World;
 use step::Step;
-
-use crate::builders::{action_name, key, path, reason, seconds, user};
-use crate::world::World;
 
 /// Runs the scenario `text` of the file `name`; the first result that is another than the one written is an error.
 pub(crate) fn run(name: &str, text: &str) -> Result<(), String> {

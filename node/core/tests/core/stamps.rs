@@ -8,12 +8,11 @@ use confman_core::publish_request::{Decision, RequestSpec};
 use confman_core::stamp::{
     GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampKeyStatement, Statement,
 };
-
-use crate::builders::{
+use confman_testing::builders::{
     KEY, KEY_DAYS, claim, cluster_id, governance, nonce, path, request_id, reviewing, seconds, settings, sign,
     signing_key, spec, stamp_key, value, verdict, workflow,
 };
-use crate::world::World;
+use confman_testing::world::World;
 
 /// `/payments`, and ada's request r1 for two approvals.
 fn world() -> World {
@@ -80,7 +79,7 @@ fn a_requesters_stamp_is_bound_to_its_cluster_and_spec() {
 fn a_requesters_stamp_is_bound_to_every_field_of_the_spec() {
     let changes: [fn(&mut RequestSpec); 6] = [
         |spec| spec.namespace_ref = "orders".to_owned(),
-        |spec| spec.key = crate::builders::key("rate"),
+        |spec| spec.key = confman_testing::builders::key("rate"),
         |spec| spec.value = Some(value("6")),
         |spec| spec.expected_version = Some(0),
         |spec| spec.reason = Some("because".to_owned()),

@@ -13,9 +13,8 @@ use confman_core::webhook::{
     Delivery, DeliveryResult, FailureCause, SecretSource, TargetHealth, TargetName, TargetState, WebhookEvent,
     WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl,
 };
-
-use crate::builders::{UNREVIEWED, governance, key, path, settings, workflow};
-use crate::world::World;
+use confman_testing::builders::{UNREVIEWED, governance, key, path, settings, workflow};
+use confman_testing::world::World;
 
 const TAKEN: DeliveryResult = DeliveryResult::Delivered { status: 200 };
 const DOWN: DeliveryResult = DeliveryResult::Failed {

@@ -4,9 +4,8 @@ use std::fmt::Write as _;
 
 use confman_core::publish_request::{Decision, RequestState};
 use confman_core::state::Change;
-
-use crate::builders::{action_name, reason, reviewing, sign, spec, workflow};
-use crate::world::World;
+use confman_testing::builders::{action_name, reason, reviewing, sign, spec, workflow};
+use confman_testing::world::World;
 
 /// Ada asked, carol has approved where two must; bob may review, eve may not, dan may review and rejected or approved last.
 const TABLE: &str = "
@@ -263,7 +262,7 @@ fn the_digest_under_review_changes_with_every_part_of_the_content() {
     let mut statement = world.review_statement("bob", "r4", Decision::Approve);
     statement.digest = seen[2];
     world
-        .apply(reviewing("r4", sign(statement, crate::builders::KEY)))
+        .apply(reviewing("r4", sign(statement, confman_testing::builders::KEY)))
         .expect_err("r2's content");
     assert_eq!(outcome_of_last(&world), "refused DigestMismatch");
 }

@@ -13,8 +13,7 @@ use confman_core::publish_request::{
     Content, Decision, Operation, PublishRequest, RequestSpec, RequestState, content_digest,
 };
 use confman_core::value::ConfigValue;
-
-use crate::builders::spec;
+use confman_testing::builders::spec;
 
 use super::keys::{Place, place};
 use super::rights::login_of;

@@ -6,8 +6,7 @@ use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{Governance, PublishMode, Workflow};
 use confman_core::principal::{Actor, Principal};
-
-use crate::builders::{subject, workflow};
+use confman_testing::builders::{subject, workflow};
 
 /// Settings of every namespace, and who is behind which login.
 #[derive(Default)]

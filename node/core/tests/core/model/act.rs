@@ -7,8 +7,7 @@ use confman_core::proposal::{
     WithdrawRequest,
 };
 use confman_core::publish_request::RequestSpec;
-
-use crate::builders::{key, path, request_id, spec, subject, value};
+use confman_testing::builders::{key, path, request_id, spec, subject, value};
 
 use super::heard::Heard;
 use super::{LOGINS, id};

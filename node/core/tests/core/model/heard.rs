@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_core::digest::Digest;
 use confman_core::publish_request::{Content, Operation, content_digest};
-
-use crate::builders::{cluster_id, key, path, value};
+use confman_testing::builders::{cluster_id, key, path, value};
 
 use super::act::Act;
 use super::{ROBOT, person};

@@ -18,9 +18,10 @@ use confman_core::schema::{KeyRules, Violation};
 use confman_core::state::StateView as _;
 use confman_core::verdict::Verdict;
 use confman_core::webhook::{SecretSource, TargetName, WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl};
-
-use crate::builders::{caller, key, path, request_id, reviewing_over_http, seconds, settings, spec, subject, value};
-use crate::world::World;
+use confman_testing::builders::{
+    caller, key, path, request_id, reviewing_over_http, seconds, settings, spec, subject, value,
+};
+use confman_testing::world::World;
 
 use super::step::Step;
 

@@ -18,12 +18,11 @@ use confman_core::proposal::{
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, Signed, StampKeyStatement, Statement};
 use confman_core::state::StateView as _;
-
-use crate::builders::{
+use confman_testing::builders::{
     KEY, claim, cluster_id, initialise, key, nonce, path, request_id, reviewing, seconds, settings, sign, signing_key,
     spec, stamp_key, subject, user, value, writing,
 };
-use crate::world::World;
+use confman_testing::world::World;
 
 /// One line: who does it, to what, with which options. An option that nothing asked for is a mistake in the scenario.
 pub(super) struct Step<'a> {

@@ -36,7 +36,7 @@ struct Play {
 }
 
 /// The world after `history`; its log holds all that was tried.
-pub(crate) fn play(history: &History) -> World {
+pub fn play(history: &History) -> World {
     let mut play = Play {
         world: World::with_floor(history.floor),
         seconds: 0,

@@ -22,24 +22,24 @@ use crate::builders::{
 
 /// Everything that was proposed, and what came of it.
 #[derive(Clone)]
-pub(crate) struct Entry {
-    pub(crate) at: LogPosition,
-    pub(crate) proposal: Proposal,
-    pub(crate) applied: Applied,
+pub struct Entry {
+    pub at: LogPosition,
+    pub proposal: Proposal,
+    pub applied: Applied,
 }
 
 /// A cluster: its state, its clock, its log.
 #[derive(Clone)]
-pub(crate) struct World {
-    pub(crate) state: MemoryState,
-    pub(crate) now: Timestamp,
-    pub(crate) term: u64,
-    pub(crate) log: Vec<Entry>,
+pub struct World {
+    pub state: MemoryState,
+    pub now: Timestamp,
+    pub term: u64,
+    pub log: Vec<Entry>,
 }
 
 impl World {
     /// Before bootstrap.
-    pub(crate) fn empty() -> Self {
+    pub fn empty() -> Self {
         Self {
             state: MemoryState::default(),
             now: seconds(0),
@@ -49,11 +49,12 @@ impl World {
     }
 
     /// Bootstrapped with admin `root`, one approver, and the stamp key [`KEY`].
-    pub(crate) fn new() -> Self {
+    #[expect(clippy::new_without_default, reason = "`empty` is as much a default")]
+    pub fn new() -> Self {
         Self::with_floor(workflow(1))
     }
 
-    pub(crate) fn with_floor(floor: Workflow) -> Self {
+    pub fn with_floor(floor: Workflow) -> Self {
         let mut world = Self::empty();
         let key = stamp_key(KEY, seconds(KEY_DAYS * 24 * 3600));
         world
@@ -64,7 +65,7 @@ impl World {
 
     /// With `/payments`, declared by `root` from the object `payments`: editor ada and eve, publisher bob, carol and
     /// dan, admin ann.
-    pub(crate) fn with_payments(floor: Workflow) -> Self {
+    pub fn with_payments(floor: Workflow) -> Self {
         let mut world = Self::with_floor(floor);
         let roles: &[(Role, &[&str])] = &[
             (Role::Editor, &["ada", "eve"]),
@@ -77,7 +78,7 @@ impl World {
         world
     }
 
-    pub(crate) fn position(&self) -> LogPosition {
+    pub fn position(&self) -> LogPosition {
         LogPosition {
             term: self.term,
             index: self.log.len() as u64 + 1,
@@ -85,13 +86,13 @@ impl World {
     }
 
     /// Proposes `command` now, as a call of its own.
-    pub(crate) fn propose(&mut self, command: Command) -> Applied {
+    pub fn propose(&mut self, command: Command) -> Applied {
         self.propose_named(command, None)
     }
 
     /// Proposes `command` now, under the name of a call. A refusal must change nothing, and every change of a governed
     /// thing must leave an event.
-    pub(crate) fn propose_named(&mut self, command: Command, idempotency: Option<Idempotency>) -> Applied {
+    pub fn propose_named(&mut self, command: Command, idempotency: Option<Idempotency>) -> Applied {
         let proposal = Proposal {
             proposed_at: self.now,
             trace_id: None,
@@ -117,12 +118,12 @@ impl World {
         applied
     }
 
-    pub(crate) fn apply(&mut self, command: Command) -> Result<Outcome, Rejection> {
+    pub fn apply(&mut self, command: Command) -> Result<Outcome, Rejection> {
         self.propose(command).result
     }
 
     /// Events of the last entry.
-    pub(crate) fn last_events(&self) -> Vec<AuditAction> {
+    pub fn last_events(&self) -> Vec<AuditAction> {
         let changes = self.log.last().map(|entry| entry.applied.changes.iter());
         let event = |change: &Change| match change {
             Change::AppendAudit(event) => Some(event.action),
@@ -152,15 +153,15 @@ impl World {
         changes.into_iter().flatten().filter_map(event).collect()
     }
 
-    pub(crate) fn head(&self) -> AuditHead {
+    pub fn head(&self) -> AuditHead {
         self.state.audit_head().expect("memory is always readable")
     }
 
-    pub(crate) fn request(&self, id: &str) -> Option<PublishRequest> {
+    pub fn request(&self, id: &str) -> Option<PublishRequest> {
         self.state.request(&request_id(id)).expect("memory is always readable")
     }
 
-    pub(crate) fn live(&self, namespace: &str, name: &str) -> Option<Version> {
+    pub fn live(&self, namespace: &str, name: &str) -> Option<Version> {
         let (namespace, name) = (path(namespace), key(name));
         let entry = self
             .state
@@ -171,13 +172,13 @@ impl World {
     }
 
     /// The path that the object `name` has declared.
-    pub(crate) fn claimed(&self, name: &str) -> Option<NamespacePath> {
+    pub fn claimed(&self, name: &str) -> Option<NamespacePath> {
         let claimed = self.state.claimed_path(KUBERNETES_NAMESPACE, name);
         claimed.expect("memory is always readable")
     }
 
     /// A governance statement that `name` makes now, following the stamp in force.
-    pub(crate) fn governance_statement(
+    pub fn governance_statement(
         &self,
         name: &str,
         at: &str,
@@ -197,18 +198,12 @@ impl World {
         }
     }
 
-    pub(crate) fn declaration(&self, name: &str, at: &str, object: &str, governance: Governance) -> DeclareNamespace {
+    pub fn declaration(&self, name: &str, at: &str, object: &str, governance: Governance) -> DeclareNamespace {
         self.declaration_of(name, at, object, settings(governance))
     }
 
     /// The same with more settings than governance.
-    pub(crate) fn declaration_of(
-        &self,
-        name: &str,
-        at: &str,
-        object: &str,
-        settings: NamespaceSettings,
-    ) -> DeclareNamespace {
+    pub fn declaration_of(&self, name: &str, at: &str, object: &str, settings: NamespaceSettings) -> DeclareNamespace {
         let statement = GovernanceStatement {
             governance_digest: governance_digest(&settings),
             ..self.governance_statement(name, at, object, &settings.governance)
@@ -221,7 +216,7 @@ impl World {
         }
     }
 
-    pub(crate) fn declare(
+    pub fn declare(
         &mut self,
         name: &str,
         at: &str,
@@ -233,7 +228,7 @@ impl World {
     }
 
     /// What the requester's stamp says about `spec` in the object `id`.
-    pub(crate) fn requester_statement(&self, name: &str, id: &str, spec: &RequestSpec) -> RequesterStatement {
+    pub fn requester_statement(&self, name: &str, id: &str, spec: &RequestSpec) -> RequesterStatement {
         RequesterStatement {
             cluster_id: cluster_id("c1"),
             kubernetes_namespace: KUBERNETES_NAMESPACE.to_owned(),
@@ -245,7 +240,7 @@ impl World {
         }
     }
 
-    pub(crate) fn submission(&self, name: &str, id: &str, spec: RequestSpec) -> SubmitRequest {
+    pub fn submission(&self, name: &str, id: &str, spec: RequestSpec) -> SubmitRequest {
         SubmitRequest {
             request_id: request_id(id),
             requester: sign(self.requester_statement(name, id, &spec), KEY),
@@ -254,18 +249,18 @@ impl World {
         }
     }
 
-    pub(crate) fn submit_spec(&mut self, name: &str, id: &str, spec: RequestSpec) -> Result<Outcome, Rejection> {
+    pub fn submit_spec(&mut self, name: &str, id: &str, spec: RequestSpec) -> Result<Outcome, Rejection> {
         let command = self.submission(name, id, spec);
         self.apply(Command::SubmitRequest(command))
     }
 
     /// `name` asks under `id` for `text` at `rate` of `/payments`.
-    pub(crate) fn submit(&mut self, name: &str, id: &str, text: &str) -> Result<Outcome, Rejection> {
+    pub fn submit(&mut self, name: &str, id: &str, text: &str) -> Result<Outcome, Rejection> {
         self.submit_spec(name, id, spec("payments", "rate", text))
     }
 
     /// What a review of `id` says that copies everything from the object.
-    pub(crate) fn review_statement(&self, name: &str, id: &str, decision: Decision) -> ReviewStatement {
+    pub fn review_statement(&self, name: &str, id: &str, decision: Decision) -> ReviewStatement {
         let request = self.request(id);
         let named = request.as_ref().and_then(PublishRequest::named_by_stamps);
         let (uid, requester) = named.unwrap_or((id, String::new()));
@@ -281,24 +276,24 @@ impl World {
         }
     }
 
-    pub(crate) fn review(&mut self, name: &str, id: &str, decision: Decision) -> Result<Outcome, Rejection> {
+    pub fn review(&mut self, name: &str, id: &str, decision: Decision) -> Result<Outcome, Rejection> {
         let statement = self.review_statement(name, id, decision);
         self.apply(reviewing(id, sign(statement, KEY)))
     }
 
-    pub(crate) fn approve(&mut self, name: &str, id: &str) -> Result<Outcome, Rejection> {
+    pub fn approve(&mut self, name: &str, id: &str) -> Result<Outcome, Rejection> {
         self.review(name, id, Decision::Approve)
     }
 
-    pub(crate) fn reject(&mut self, name: &str, id: &str) -> Result<Outcome, Rejection> {
+    pub fn reject(&mut self, name: &str, id: &str) -> Result<Outcome, Rejection> {
         self.review(name, id, Decision::Reject)
     }
 
-    pub(crate) fn withdraw(&mut self, name: &str, id: &str) -> Result<Outcome, Rejection> {
+    pub fn withdraw(&mut self, name: &str, id: &str) -> Result<Outcome, Rejection> {
         self.review(name, id, Decision::Withdraw)
     }
 
-    pub(crate) fn object_deleted(&mut self, id: &str) -> Result<Outcome, Rejection> {
+    pub fn object_deleted(&mut self, id: &str) -> Result<Outcome, Rejection> {
         self.apply(Command::WithdrawRequest(WithdrawRequest {
             request_id: request_id(id),
             cause: WithdrawCause::ObjectDeleted,
@@ -306,13 +301,13 @@ impl World {
     }
 
     /// `name` writes `text` at `rate` of `/payments` without asking anyone.
-    pub(crate) fn put(&mut self, name: &str, text: &str) -> Result<Outcome, Rejection> {
+    pub fn put(&mut self, name: &str, text: &str) -> Result<Outcome, Rejection> {
         self.apply(writing(name, "/payments", "rate", text))
     }
 }
 
 /// True if something that people govern has changed.
-pub(crate) fn changes_something(applied: &Applied) -> bool {
+pub fn changes_something(applied: &Applied) -> bool {
     let is_upkeep = matches!(applied.result, Ok(Outcome::ClusterVersionRaised { .. }));
     !is_upkeep && applied.changes.iter().any(|change| !is_bookkeeping(change))
 }

@@ -20,30 +20,30 @@ use confman_core::value::ConfigValue;
 use ed25519_dalek::SigningKey;
 
 /// Kubernetes namespace of the cluster.
-pub(crate) const KUBERNETES_NAMESPACE: &str = "confman";
+pub const KUBERNETES_NAMESPACE: &str = "confman";
 /// The stamp key of a new world.
-pub(crate) const KEY: &str = "k1";
+pub const KEY: &str = "k1";
 /// What the stamp key of a new world lives, in days.
-pub(crate) const KEY_DAYS: i64 = 90;
+pub const KEY_DAYS: i64 = 90;
 
-pub(crate) fn path(text: &str) -> NamespacePath {
+pub fn path(text: &str) -> NamespacePath {
     NamespacePath::parse(text).expect("a path")
 }
 
-pub(crate) fn key(text: &str) -> ConfigKey {
+pub fn key(text: &str) -> ConfigKey {
     ConfigKey::parse(text).expect("a key")
 }
 
-pub(crate) fn request_id(text: &str) -> RequestId {
+pub fn request_id(text: &str) -> RequestId {
     RequestId::parse(text).expect("an id")
 }
 
-pub(crate) fn cluster_id(text: &str) -> ClusterId {
+pub fn cluster_id(text: &str) -> ClusterId {
     ClusterId::parse(text).expect("an id")
 }
 
 /// `ada` is a user, `group:staff` what it says.
-pub(crate) fn subject(text: &str) -> Principal {
+pub fn subject(text: &str) -> Principal {
     if text.contains(':') {
         Principal::parse(text).expect("a subject")
     } else {
@@ -52,7 +52,7 @@ pub(crate) fn subject(text: &str) -> Principal {
 }
 
 /// `ada`, or `ada+staff+payments` with groups.
-pub(crate) fn user(text: &str) -> StampedUser {
+pub fn user(text: &str) -> StampedUser {
     let mut parts = text.split('+').map(str::to_owned);
     StampedUser {
         username: parts.next().unwrap_or_default(),
@@ -62,21 +62,21 @@ pub(crate) fn user(text: &str) -> StampedUser {
 }
 
 /// JSON, or else text.
-pub(crate) fn value(text: &str) -> ConfigValue {
+pub fn value(text: &str) -> ConfigValue {
     ConfigValue::from_json_text(text)
         .or_else(|_| ConfigValue::from_text(text))
         .expect("a value")
 }
 
-pub(crate) fn seconds(seconds: i64) -> Timestamp {
+pub fn seconds(seconds: i64) -> Timestamp {
     Timestamp::from_millis(1_700_000_000_000 + seconds * 1000)
 }
 
-pub(crate) fn signing_key(key_id: &str) -> SigningKey {
+pub fn signing_key(key_id: &str) -> SigningKey {
     SigningKey::from_bytes(Digest::of(key_id.as_bytes()).as_bytes())
 }
 
-pub(crate) fn stamp_key(key_id: &str, not_after: Timestamp) -> StampKey {
+pub fn stamp_key(key_id: &str, not_after: Timestamp) -> StampKey {
     StampKey {
         key_id: key_id.to_owned(),
         public_key: signing_key(key_id).verifying_key().to_bytes().to_vec(),
@@ -84,29 +84,29 @@ pub(crate) fn stamp_key(key_id: &str, not_after: Timestamp) -> StampKey {
     }
 }
 
-pub(crate) fn sign<S: Statement>(statement: S, key_id: &str) -> Signed<S> {
+pub fn sign<S: Statement>(statement: S, key_id: &str) -> Signed<S> {
     Signed::sign(statement, key_id, &signing_key(key_id))
 }
 
 /// 32 hex digits made of `text`.
-pub(crate) fn nonce(text: &str) -> String {
+pub fn nonce(text: &str) -> String {
     Digest::of(text.as_bytes()).to_string().split_off(7)[..32].to_owned()
 }
 
-pub(crate) fn workflow(min_approvers: u8) -> Workflow {
+pub fn workflow(min_approvers: u8) -> Workflow {
     Workflow {
         min_approvers,
         ..Workflow::REVIEWED
     }
 }
 
-pub(crate) const UNREVIEWED: Workflow = Workflow {
+pub const UNREVIEWED: Workflow = Workflow {
     require_approval: false,
     ..Workflow::REVIEWED
 };
 
 /// Governance with these roles, nothing else said.
-pub(crate) fn governance(roles: &[(Role, &[&str])]) -> Governance {
+pub fn governance(roles: &[(Role, &[&str])]) -> Governance {
     let subjects = |names: &[&str]| names.iter().map(|name| subject(name)).collect();
     Governance {
         roles: roles.iter().map(|(role, names)| (*role, subjects(names))).collect(),
@@ -114,12 +114,12 @@ pub(crate) fn governance(roles: &[(Role, &[&str])]) -> Governance {
     }
 }
 
-pub(crate) fn settings(governance: Governance) -> NamespaceSettings {
+pub fn settings(governance: Governance) -> NamespaceSettings {
     NamespaceSettings::governed(governance)
 }
 
 /// A spec that puts `value` at `key` of the object `namespace_ref`.
-pub(crate) fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
+pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
     RequestSpec {
         namespace_ref: namespace_ref.to_owned(),
         key: key(name),
@@ -133,7 +133,7 @@ pub(crate) fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
     }
 }
 
-pub(crate) fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: Option<StampKey>) -> Command {
+pub fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: Option<StampKey>) -> Command {
     Command::InitialiseCluster(InitialiseCluster {
         cluster_id: cluster_id(cluster),
         kubernetes_namespace: KUBERNETES_NAMESPACE.to_owned(),
@@ -148,7 +148,7 @@ pub(crate) fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: O
 }
 
 /// The command that carries `review`, by its decision.
-pub(crate) fn reviewing(id: &str, review: Signed<ReviewStatement>) -> Command {
+pub fn reviewing(id: &str, review: Signed<ReviewStatement>) -> Command {
     let request_id = request_id(id);
     let stamped = |review| ReviewRequest {
         request_id: request_id.clone(),
@@ -167,7 +167,7 @@ pub(crate) fn reviewing(id: &str, review: Signed<ReviewStatement>) -> Command {
 }
 
 /// The same by an authenticated caller, with the digest and comment of `statement`.
-pub(crate) fn reviewing_over_http(id: &str, actor: Actor, statement: &ReviewStatement) -> Command {
+pub fn reviewing_over_http(id: &str, actor: Actor, statement: &ReviewStatement) -> Command {
     let request_id = request_id(id);
     let review = AuthenticatedReview {
         actor,
@@ -191,7 +191,7 @@ pub(crate) fn reviewing_over_http(id: &str, actor: Actor, statement: &ReviewStat
 }
 
 /// `ada+staff` as admission sees them, or any subject: also one that no API server stamps, such as an API key.
-pub(crate) fn caller(text: &str) -> Actor {
+pub fn caller(text: &str) -> Actor {
     let stamped = user(text);
     match Principal::parse(&stamped.username) {
         Ok(principal) => Actor {
@@ -202,7 +202,7 @@ pub(crate) fn caller(text: &str) -> Actor {
     }
 }
 
-pub(crate) fn writing(name: &str, namespace: &str, at: &str, text: &str) -> Command {
+pub fn writing(name: &str, namespace: &str, at: &str, text: &str) -> Command {
     Command::PutEntry(PutEntry {
         actor: caller(name),
         namespace: path(namespace),
@@ -213,7 +213,7 @@ pub(crate) fn writing(name: &str, namespace: &str, at: &str, text: &str) -> Comm
     })
 }
 
-pub(crate) fn claim(object: &str) -> Claim {
+pub fn claim(object: &str) -> Claim {
     Claim {
         kubernetes_namespace: KUBERNETES_NAMESPACE.to_owned(),
         name: object.to_owned(),
@@ -222,13 +222,13 @@ pub(crate) fn claim(object: &str) -> Claim {
 }
 
 /// Name of the variant: what people see as a condition's reason.
-pub(crate) fn reason(rejection: &Rejection) -> String {
+pub fn reason(rejection: &Rejection) -> String {
     let debug = format!("{rejection:?}");
     debug.chars().take_while(char::is_ascii_alphanumeric).collect()
 }
 
 /// `ok`, `pending` where others must agree, or the name of the refusal.
-pub(crate) fn verdict(result: &Result<Outcome, Rejection>) -> String {
+pub fn verdict(result: &Result<Outcome, Rejection>) -> String {
     match result {
         Ok(Outcome::GovernancePending { .. }) => "pending".to_owned(),
         Ok(_) => "ok".to_owned(),
@@ -237,7 +237,7 @@ pub(crate) fn verdict(result: &Result<Outcome, Rejection>) -> String {
 }
 
 /// The audited name of an action.
-pub(crate) fn action_name(action: AuditAction) -> String {
+pub fn action_name(action: AuditAction) -> String {
     let name = serde_json::to_value(action).expect("an action serialises");
     name.as_str().expect("an action is a string").to_owned()
 }

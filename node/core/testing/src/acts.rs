@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use crate::builders::{UNREVIEWED, workflow};
 
 /// Everyone who tries things, with the groups they log in with.
-pub(crate) const PEOPLE: [&str; 12] = [
+pub const PEOPLE: [&str; 12] = [
     "ada",
     "eve",
     "bob",
@@ -26,21 +26,20 @@ pub(crate) const PEOPLE: [&str; 12] = [
 const ANN: usize = 5;
 const ROOT: usize = 6;
 /// Path of each namespace, and the object that declares it; the last one is made over HTTP.
-pub(crate) const NAMESPACES: [(&str, &str); 4] =
-    [("/pay", "pay"), ("/pay/eu", "eu"), ("/alone", "alone"), ("/web", "web")];
+pub const NAMESPACES: [(&str, &str); 4] = [("/pay", "pay"), ("/pay/eu", "eu"), ("/alone", "alone"), ("/web", "web")];
 /// Logins that turn out to be somebody's second one, and whose.
-pub(crate) const SECOND_LOGINS: [(&str, &str); 4] = [
+pub const SECOND_LOGINS: [(&str, &str); 4] = [
     ("user:eve", "user:ada"),
     ("user:dan", "user:carol"),
     ("user:bob", "user:rob"),
     ("user:zoe", "user:ann"),
 ];
-pub(crate) const KEYS: [&str; 2] = ["rate", "limit"];
-pub(crate) const SUBJECTS: [&str; 6] = ["bob", "carol", "dan", "ada", "group:reviewers", "group:developers"];
+pub const KEYS: [&str; 2] = ["rate", "limit"];
+pub const SUBJECTS: [&str; 6] = ["bob", "carol", "dan", "ada", "group:reviewers", "group:developers"];
 
 /// What a stamp is made to be.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Stamp {
+pub enum Stamp {
     Genuine,
     /// Signed by someone else in the key's name.
     Forged,
@@ -51,7 +50,7 @@ pub(crate) enum Stamp {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Act {
+pub enum Act {
     Submit {
         who: usize,
         at: (usize, usize),
@@ -150,11 +149,11 @@ pub(crate) enum Act {
 
 /// How a cluster begins, and what is tried in it.
 #[derive(Clone, Debug)]
-pub(crate) struct History {
-    pub(crate) floor: Workflow,
+pub struct History {
+    pub floor: Workflow,
     /// What the namespace below `/pay` asks for.
-    pub(crate) below: Option<Workflow>,
-    pub(crate) acts: Vec<Act>,
+    pub below: Option<Workflow>,
+    pub acts: Vec<Act>,
 }
 
 fn any_workflow() -> impl Strategy<Value = Workflow> {
@@ -264,7 +263,7 @@ fn any_act() -> impl Strategy<Value = Act> {
     ]
 }
 
-pub(crate) fn any_history() -> impl Strategy<Value = History> {
+pub fn any_history() -> impl Strategy<Value = History> {
     let acts = prop::collection::vec(any_act(), 30..130);
     let below = prop::option::weighted(0.3, any_workflow());
     (any_floor(), below, acts).prop_map(|(floor, below, acts)| History { floor, below, acts })

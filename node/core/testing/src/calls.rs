@@ -11,7 +11,7 @@ use crate::builders::{caller, key, path, spec, subject, value, writing};
 use crate::world::World;
 
 /// The command of `act`, in the world as it is; none of what is not tried over HTTP for a key.
-pub(crate) fn call(world: &World, act: &Act) -> Option<Command> {
+pub fn call(world: &World, act: &Act) -> Option<Command> {
     let place = |at: &(usize, usize)| (path(NAMESPACES[at.0].0), key(KEYS[at.1]));
     let command = match act {
         Act::Draft { who, at, value: wanted } => {
@@ -109,7 +109,7 @@ pub(crate) fn call(world: &World, act: &Act) -> Option<Command> {
 }
 
 /// A spec that asks for `value` at a key, or for its deletion.
-pub(crate) fn asking(namespace_ref: &str, key: &str, value: Option<u8>) -> RequestSpec {
+pub fn asking(namespace_ref: &str, key: &str, value: Option<u8>) -> RequestSpec {
     match value {
         Some(value) => spec(namespace_ref, key, &value.to_string()),
         None => RequestSpec {
@@ -121,7 +121,7 @@ pub(crate) fn asking(namespace_ref: &str, key: &str, value: Option<u8>) -> Reque
 }
 
 /// The key at this place, or else one that is live: people delete and describe what they see.
-pub(crate) fn seen(world: &World, at: (usize, usize)) -> (usize, usize) {
+pub fn seen(world: &World, at: (usize, usize)) -> (usize, usize) {
     let is_live = |at: &(usize, usize)| world.live(NAMESPACES[at.0].0, KEYS[at.1]).is_some();
     let everywhere = (0..NAMESPACES.len()).flat_map(|namespace| (0..KEYS.len()).map(move |key| (namespace, key)));
     std::iter::once(at).chain(everywhere).find(is_live).unwrap_or(at)

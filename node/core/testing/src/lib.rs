@@ -1,0 +1,13 @@
+//! Test support for `confman-core`: builders, an in-memory cluster, and random histories to run on it.
+
+#![expect(
+    missing_docs,
+    clippy::missing_panics_doc,
+    reason = "test support: a panic is how a test fails"
+)]
+
+pub mod acts;
+pub mod builders;
+pub mod calls;
+pub mod history;
+pub mod world;
