@@ -45,14 +45,14 @@ test: ## Run every test: units, storage, nodes over sockets, operator against a 
 .PHONY: e2e
 e2e: build ## Run only the story on real pods
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(STEP) "story on real pods" cargo test --workspace --locked --test story -- --ignored --nocapture
+	@$(STEP) "story on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
 
 .PHONY: lifecycle
 lifecycle: prepare ## After the story: lose the leader, a volume, everything; upgrade, back up and restore (real pods; builds a second program)
 	@e2e/scripts/next-version
 	@$(MAKE) build
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(STEP) "the life of a cluster on real pods" cargo test --workspace --locked --test lifecycle -- --ignored --nocapture
+	@$(STEP) "the life of a cluster on real pods" cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture
 
 .PHONY: proofs
 proofs: prepare ## Play a million random workflows, or WORKFLOWS of them, and every order of six commands (release build)
@@ -120,7 +120,7 @@ verify: prepare ## Check format, lints, docs, dependencies, tidiness and generat
 	@for crate in core api crds; do $(STEP) "confman-$$crate alone" cargo check --package confman-$$crate --locked --quiet; done
 	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
 	@$(STEP) "bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
-	@$(STEP) "tidy, dependency arrows" cargo test --workspace --locked --quiet --test tidy --test dependencies
+	@$(STEP) "tidy, dependency arrows" cargo test --workspace --locked --quiet --test tidy
 	@$(STEP) "generated files" cargo test --workspace --locked --quiet committed
 
 .PHONY: fix
@@ -146,14 +146,14 @@ gitops: build ## Let Argo CD's own code and Flux's own controllers apply our obj
 	@$(STEP) "Flux's controllers" env CGO_ENABLED=0 go -C e2e/gitops/flux build -trimpath -ldflags "-s -w" -o "$(FLUX)/" tool
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(STEP) "from Git to people, on real pods" env CONFMAN_GITOPS_PROGRAMS="$(FLUX)" \
-	cargo test --workspace --locked --test gitops -- --ignored --nocapture
+	cargo test --workspace --locked --test e2e -- gitops:: --ignored --nocapture
 
 .PHONY: newest-kube
 newest-kube: build ## Run what needs an API server on the newest Kubernetes that k8s-openapi knows (builds it: minutes)
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build newest
 	@$(NEWEST)/kube-apiserver --version
 	@$(STEP) "admission, controllers, charts" env KUBEBUILDER_ASSETS="$(NEWEST)" \
-	cargo test --workspace --locked --no-fail-fast --test admission --test guards --test controllers --test charts
+	cargo test --workspace --locked --no-fail-fast --test admission --test guards --test controllers --test e2e
 
 .PHONY: bench
 bench: prepare ## Measure Confman beside etcd, and what growth costs, into docs/reference/benchmarks/ (release build: 40 minutes the first time)

@@ -1,16 +1,14 @@
-//! The black-box harness of Confman: the demo's story, local nodes under load, and the repository's own tidiness.
+//! Black-box tests of Confman: the demo's story, chaos runs and load generators, on one harness.
 
-pub mod audit;
-pub mod certificates;
 pub mod chaos;
-pub mod console;
-pub mod helm;
-pub mod images;
-pub mod kubectl;
-pub mod kubernetes;
-pub mod large_state;
+pub mod harness;
 pub mod load;
-pub mod nodes;
-pub mod processes;
 pub mod story;
-pub mod tidy;
+
+// Paths of release 0.1.0.
+#[doc(hidden)]
+pub use {
+    confman_audit_verifier as audit, confman_tidy as tidy,
+    harness::{certificates, console, helm, images, kubectl, kubernetes, nodes, processes},
+    load::large_state,
+};

@@ -10,14 +10,16 @@ pub mod ground;
 pub mod growth;
 pub mod http;
 pub mod http2;
+pub mod large_state;
 pub mod pages;
-pub mod people;
 pub mod plot;
 pub mod publish;
 pub mod report;
 pub mod watches;
 
 use self::http::Operation;
+#[doc(hidden)]
+pub use crate::harness::people;
 
 /// What a client does over and over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

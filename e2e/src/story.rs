@@ -18,24 +18,19 @@ mod teams;
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::console::Console;
-use crate::images::{self, Replacement};
-use crate::kubectl::Kubectl;
-use crate::kubernetes::Kubernetes;
+use crate::harness::console::Console;
+use crate::harness::images::{self, Replacement};
+use crate::harness::kubectl::Kubectl;
+use crate::harness::kubernetes::Kubernetes;
 use anyhow::Context as _;
 
+pub use crate::harness::kubernetes::{INSTALL, NAMESPACE, SYSTEM};
 pub use day_two::change_while_it_is_read;
 pub use govern::loosen;
 pub use lifecycle::LIFECYCLE;
 pub use measure::{measure_approval_to_read, median};
 pub use readme::quick_start;
 
-/// Kubernetes namespace of the operator.
-pub const SYSTEM: &str = "confman-system";
-/// Kubernetes namespace of the samples.
-pub const NAMESPACE: &str = "confman-demo";
-/// Everything that comes once for each Kubernetes.
-pub const INSTALL: &str = "manifests/install.yaml";
 /// What the story declares, and whoever tries Confman.
 const SAMPLES: &str = "manifests/samples/";
 /// Name of the `ConfmanCluster`, and of its client Service.

@@ -1,4 +1,4 @@
-// Package live is a Kubernetes on which Confman serves, and the people who work there: e2e/tests/gitops.rs brings it up.
+// Package live is a Kubernetes on which Confman serves, and the people who work there: e2e/tests/e2e/gitops.rs brings it up.
 package live
 
 import (

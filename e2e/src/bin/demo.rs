@@ -1,8 +1,8 @@
 //! `demo`: plays the story on a Kubernetes and leaves it running, or removes it.
 
 use clap::Parser;
-use confman_e2e::console::Console;
-use confman_e2e::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::console::Console;
+use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::story;
 
 /// `CLUSTER` says where: local (default), kind, or current.

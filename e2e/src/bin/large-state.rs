@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Parser;
-use confman_e2e::large_state::measure;
+use confman_e2e::load::large_state::measure;
 
 /// Starts three nodes on the loopback address, and fails when a goal is missed.
 #[derive(Debug, Parser)]

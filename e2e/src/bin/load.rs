@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use confman_api::internal::Identity;
+use confman_e2e::harness::nodes;
+use confman_e2e::harness::processes::beside_this_program;
 use confman_e2e::load::compare::{Findings, Load, STALE_READS, System, TASKS, Target};
 use confman_e2e::load::growth::{self, Growth};
 use confman_e2e::load::{bare, pages, report, watches};
-use confman_e2e::nodes;
-use confman_e2e::processes::beside_this_program;
 
 /// Measures on the loopback address only, unless `confman --url` names another.
 #[derive(Debug, Parser)]

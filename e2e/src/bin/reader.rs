@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use clap::Parser;
-use confman_e2e::load::http::Connection;
+use confman_e2e::harness::http::Connection;
 
 /// Reads one URL, `http://host:port/path`; the API key is in `CONFMAN_API_KEY`.
 #[derive(Debug, Parser)]

@@ -6,7 +6,9 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::history::{Action, Live, Outcome};
-use crate::load::http::Connection;
+use crate::harness::http::Connection;
+#[doc(hidden)]
+pub use crate::harness::http::get;
 
 /// A version as a client remembers it, to name it in `If-Match`.
 #[derive(Clone, Debug)]
@@ -132,19 +134,6 @@ fn written(body: &Value) -> Option<Outcome> {
 fn kind_of(problem: &Value) -> String {
     let kind = problem["type"].as_str().unwrap_or_default();
     kind.rsplit('/').next().unwrap_or_default().to_owned()
-}
-
-/// Gets `path` of the node at `address`, with its whole answer; fails unless it is 200.
-pub async fn get(address: &str, api_key: &str, path: &str) -> anyhow::Result<Value> {
-    let exchange = async {
-        let mut connection = Connection::open(address).await?;
-        let request = format!("GET {path} HTTP/1.1\r\nhost: confman\r\nx-api-key: {api_key}\r\n\r\n");
-        let (status, body) = connection.send(request.as_bytes()).await?;
-        anyhow::ensure!(status == 200, "{path}: {status} {}", String::from_utf8_lossy(body));
-        serde_json::from_slice(body).with_context(|| format!("{path}: no JSON"))
-    };
-    let answer = tokio::time::timeout(Duration::from_secs(20), exchange).await;
-    answer.with_context(|| format!("{path}: no answer in time"))?
 }
 
 /// Posts `body` to `path` of the node at `address`; the status.

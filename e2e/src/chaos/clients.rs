@@ -12,7 +12,7 @@ use super::call::{self, Answered, Known};
 use super::cluster::{Cluster, Starts};
 use super::history::{Action, Operation, Outcome, Recorder};
 use super::random::Random;
-use crate::load::http::Connection;
+use crate::harness::http::Connection;
 
 /// Keys that are worked on at the same time.
 const KEYS: usize = 4;

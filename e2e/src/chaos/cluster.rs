@@ -11,9 +11,9 @@ use confman_api::internal::{MemberRole, NodeStatus};
 
 use super::network::{Network, address};
 use super::volume::Volume;
-use crate::load::people::People;
-use crate::nodes::{Addresses, Foundation, bootstrap, is_ready};
-use crate::processes::{Process, beside_this_program};
+use crate::harness::nodes::{Addresses, Foundation, bootstrap, is_ready};
+use crate::harness::people::People;
+use crate::harness::processes::{Process, beside_this_program};
 
 /// Everything happens within this on a slow, busy machine, or it never does.
 pub const PATIENCE: Duration = Duration::from_mins(1);

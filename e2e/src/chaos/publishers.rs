@@ -13,8 +13,8 @@ use tokio::task::JoinSet;
 use super::call;
 use super::cluster::Cluster;
 use super::random::Random;
-use crate::load::http::Connection;
-use crate::load::people::People;
+use crate::harness::http::Connection;
+use crate::harness::people::People;
 
 /// Where their keys are.
 pub const NAMESPACE: &str = "/governed";

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::call;
 use super::oracle::{Broken, Change, Record, Violation};
-use crate::audit;
+use crate::harness::http;
 
 /// A clock that is off by less may lead.
 const LARGEST_ERROR: Duration = Duration::from_mins(2);
@@ -50,7 +50,7 @@ async fn export(address: &str, api_key: &str) -> anyhow::Result<Vec<String>> {
 
 /// What the audit trail says of values, and what is wrong with it.
 fn audited(lines: &[String]) -> anyhow::Result<(Digests, Vec<Violation>)> {
-    let report = audit::verify(lines.concat().as_bytes(), None).context("verify the export")?;
+    let report = confman_audit_verifier::verify(lines.concat().as_bytes(), None).context("verify the export")?;
     let wrong = report
         .objections
         .iter()
@@ -88,7 +88,7 @@ fn audited(lines: &[String]) -> anyhow::Result<(Digests, Vec<Violation>)> {
     Ok((found, violations))
 }
 
-/// Each of the requests took effect, and once only. Whether enough people had approved it, [`audit::verify`] has looked.
+/// Each of the requests took effect, and once only. Whether enough people had approved it, [`confman_audit_verifier::verify`] has looked.
 fn check_published(lines: &[String], published: &BTreeSet<String>) -> anyhow::Result<Vec<Violation>> {
     let mut effects: BTreeMap<String, usize> = BTreeMap::new();
     for line in lines {
@@ -128,7 +128,7 @@ async fn history(address: &str, api_key: &str, key: &str) -> anyhow::Result<(Vec
     let (mut changes, mut digests, mut cursor) = (Vec::new(), Digests::new(), String::new());
     loop {
         let path = format!("/api/v1/history/{key}?values=true&limit=1000&consistency=linearizable{cursor}");
-        let page = call::get(address, api_key, &path).await?;
+        let page = http::get(address, api_key, &path).await?;
         for item in page["items"].as_array().context("a page has items")? {
             let number = |value: &Value| value.as_u64().with_context(|| format!("{key}: {item}"));
             let (version, index) = (number(&item["version"])?, number(&item["position"]["index"])?);

@@ -2,9 +2,9 @@
 
 use anyhow::Context as _;
 
-use super::call;
 use super::cluster::{Cluster, eventually};
 use super::oracle::{Broken, Violation};
+use crate::harness::http;
 
 /// What one node has.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub async fn read(cluster: &Cluster) -> anyhow::Result<(Vec<Replica>, Vec<Violat
 
 async fn read_one(address: &str, api_key: &str, index: u64) -> anyhow::Result<(Replica, bool)> {
     let at = format!("consistency=index={index}");
-    let verified = call::get(address, api_key, &format!("/api/v1/audit:verify?{at}")).await?;
+    let verified = http::get(address, api_key, &format!("/api/v1/audit:verify?{at}")).await?;
     let is_sound = verified["ok"] == true;
     // One that is broken is followed up to there.
     anyhow::ensure!(
@@ -54,7 +54,7 @@ async fn read_one(address: &str, api_key: &str, index: u64) -> anyhow::Result<(R
     let (mut pages, mut cursor) = (Vec::new(), String::new());
     loop {
         let path = format!("/api/v1/config?values=true&limit=1000&{at}{cursor}");
-        let page = call::get(address, api_key, &path).await?;
+        let page = http::get(address, api_key, &path).await?;
         pages.push(page["items"].to_string());
         match page["pagination"]["nextCursor"].as_str() {
             Some(next) => cursor = format!("&cursor={next}"),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 
-use crate::processes::Process;
+use crate::harness::processes::Process;
 
 /// The calls that make a write durable.
 const CALLS: &str = "fsync,fdatasync";

@@ -9,8 +9,8 @@ use axum::Router;
 use axum::serve::ListenerExt as _;
 use tokio::net::TcpListener;
 
-use super::http::Connection;
-use crate::processes::{Process, free_ports};
+use crate::harness::http::Connection;
+use crate::harness::processes::{Process, free_ports};
 
 /// Starts this program again as the bare server, with its log in `folder`; its address.
 pub async fn start(body_bytes: usize, folder: &Path) -> anyhow::Result<(String, Process)> {

@@ -12,11 +12,11 @@ use super::drive::{Client, Measured, Plan, drive};
 use super::etcd::{self, LocalEtcd};
 use super::ground::WRITTEN;
 use super::http::{Calls, ConfmanClient, Operation};
-use super::people::{AUTHOR, People, REVIEWER};
 use super::report::{self, Memory, Report, Row};
 use super::{Work, bare};
-use crate::nodes::{self, LocalNodes};
-use crate::processes::{Process, Resident, beside_this_program};
+use crate::harness::nodes::{self, LocalNodes};
+use crate::harness::people::{AUTHOR, People, REVIEWER};
+use crate::harness::processes::{Process, Resident, beside_this_program};
 
 const WARM_UP: Duration = Duration::from_secs(1);
 const MOST_OPERATIONS: u64 = 5_000_000;

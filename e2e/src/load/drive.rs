@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use hdrhistogram::Histogram;
 
-use crate::processes::own_processor_time;
+use crate::harness::processes::own_processor_time;
 
 /// How much load, and for how long at most.
 #[derive(Clone, Copy, Debug)]

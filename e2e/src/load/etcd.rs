@@ -14,7 +14,7 @@ use tonic_prost::ProstCodec;
 use super::Work;
 use super::drive::Client;
 use super::http::Operation;
-use crate::processes::{Process, free_ports};
+use crate::harness::processes::{Process, free_ports};
 
 /// Connections to each etcd process; clients share them, as etcd's own benchmark does.
 pub const CONNECTIONS: usize = 8;

@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use serde_json::{Value, json};
 
-use super::http::Connection;
+use crate::harness::http::Connection;
 
 /// Where values are written directly; every one is judged by a schema.
 pub const WRITTEN: &str = "/bench";

@@ -12,8 +12,8 @@ use super::compare::{Findings, Load, Target, Task, largest};
 use super::etcd;
 use super::http::Operation;
 use super::{plot, report};
-use crate::nodes::{self, LocalNodes};
-use crate::processes::{Process, beside_this_program};
+use crate::harness::nodes::{self, LocalNodes};
+use crate::harness::processes::{Process, beside_this_program};
 
 /// Clients of each load. Fewer would wait for the disk, more for each other.
 const CLIENTS: u16 = 64;

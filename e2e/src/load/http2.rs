@@ -8,7 +8,8 @@ use hyper::client::conn::http2::{SendRequest, handshake};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 
 use super::drive::Client;
-use super::http::{Calls, check, connect};
+use super::http::{Calls, check};
+use crate::harness::http::connect;
 
 /// One connection, which many clients share.
 #[derive(Clone, Debug)]

@@ -10,8 +10,9 @@ use serde::de::IgnoredAny;
 
 use super::Work;
 use super::drive::{Plan, drive};
-use super::http::{Calls, ConfmanClient, Connection, Operation};
-use crate::nodes::{LocalNodes, Options};
+use super::http::{Calls, ConfmanClient, Operation};
+use crate::harness::http::Connection;
+use crate::harness::nodes::{LocalNodes, Options};
 
 /// Clients that fill the namespace.
 const WRITERS: usize = 256;

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::drive::Client;
 use super::ground::{REVIEWED, ask, post};
-use super::http::Connection;
+use crate::harness::http::Connection;
 
 /// Two people who work on one key, which is theirs alone: nobody else's change supersedes theirs.
 #[derive(Debug)]

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::Work;
 use super::drive::Client as _;
 use super::http::{Calls, ConfmanClient, Operation};
-use crate::nodes::{LocalNodes, Options};
+use crate::harness::nodes::{LocalNodes, Options};
 
 /// Watches that are opened at the same time.
 const OPENING: usize = 64;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::install::install_operator;
 use super::reading::counted;
 use super::{SYSTEM, Stage};
-use crate::helm::Helm;
+use crate::harness::helm::Helm;
 
 /// How long there is no API server either.
 const OUTAGE: Duration = Duration::from_secs(10);

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::reading::counted;
 use super::{CLUSTER, NAMESPACE, PATIENCE, Stage};
-use crate::kubectl::{is_true, text_at};
+use crate::harness::kubectl::{is_true, text_at};
 
 /// Changes settings, then the number of nodes to five and back, while every read is answered.
 ///

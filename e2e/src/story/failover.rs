@@ -8,8 +8,8 @@ use serde_json::Value;
 use super::install::leader;
 use super::reading::counted;
 use super::{CLUSTER, NAMESPACE, PATIENCE, Stage};
-use crate::console::{Look, seconds};
-use crate::kubectl::{is_true, text_at};
+use crate::harness::console::{Look, seconds};
+use crate::harness::kubectl::{is_true, text_at};
 
 /// Deletes the leader's pod; every read is answered, another node leads, the pod comes back.
 pub(super) fn delete_leader(stage: &mut Stage<'_>) -> anyhow::Result<String> {

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{CONFIG_NAMESPACE, NAMESPACE, PATIENCE, Stage};
-use crate::kubectl::is_true;
+use crate::harness::kubectl::is_true;
 
 /// An admin of `/` beside whoever installs.
 const OTHER_ADMIN: &str = "platform";

@@ -8,12 +8,12 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::{CLUSTER, NAMESPACE, PATIENCE, READER_KEY, SAMPLES, SYSTEM, Stage};
-use crate::console::Look;
-use crate::helm::{CONFMAN, Helm, KINDS};
-use crate::images::{IMAGES, Replacement, pushed, subject, tagged};
-use crate::kubectl::{is_true, text_at};
-use crate::kubernetes::Origin;
-use crate::processes::beside_this_program;
+use crate::harness::console::Look;
+use crate::harness::helm::{CONFMAN, Helm, KINDS};
+use crate::harness::images::{IMAGES, Replacement, pushed, subject, tagged};
+use crate::harness::kubectl::{is_true, text_at};
+use crate::harness::kubernetes::Origin;
+use crate::harness::processes::beside_this_program;
 
 /// Every `ConfigNamespace` of the samples.
 const CONFIG_NAMESPACES: [&str; 3] = ["teams", "payments", "shop"];

@@ -9,9 +9,9 @@ use super::day_two::{await_members, uids};
 use super::install::{await_ready, leader, load};
 use super::reading::{await_value, counted};
 use super::{CLUSTER, NAMESPACE, PATIENCE, PLACE, SAMPLES, SYSTEM, Stage, Step};
-use crate::console::Look;
-use crate::helm::{CONFMAN, Helm};
-use crate::kubectl::{condition, is_true, text_at};
+use crate::harness::console::Look;
+use crate::harness::helm::{CONFMAN, Helm};
+use crate::harness::kubectl::{condition, is_true, text_at};
 
 /// Longest time in which a reader may have to try again, because the node that it asks has just died.
 const LONGEST_GAP: Duration = Duration::from_secs(5);

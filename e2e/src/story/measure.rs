@@ -9,9 +9,9 @@ use anyhow::Context as _;
 use super::install::api_key;
 use super::publish::{approval, digest, manifest, review};
 use super::{APPROVER, CLUSTER, KEY, PATH, PATIENCE, REQUESTER, Stage};
-use crate::console::Look;
-use crate::load::http::Connection;
-use crate::processes::Process;
+use crate::harness::console::Look;
+use crate::harness::http::Connection;
+use crate::harness::processes::Process;
 
 /// Pause between two reads.
 const LOOK_AGAIN: Duration = Duration::from_millis(5);

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::reading::await_value;
 use super::{APPROVER, CONFIG_NAMESPACE, PLACE, REQUESTER, Stage, plugin};
-use crate::kubectl::text_at;
+use crate::harness::kubectl::text_at;
 
 /// Someone who may ask everywhere and approve nowhere.
 const EDITOR: &str = "cleo";

@@ -4,8 +4,8 @@ use anyhow::Context as _;
 use serde_json::{Value, json};
 
 use super::{APPROVER, CONFIG_NAMESPACE, KEY, NAMESPACE, PATIENCE, REQUESTER, Stage};
-use crate::console::Look;
-use crate::kubectl::text_at;
+use crate::harness::console::Look;
+use crate::harness::kubectl::text_at;
 
 const KIND: &str = "publishrequest";
 const VALUE: &str = "2025-06-30";

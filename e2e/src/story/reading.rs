@@ -4,8 +4,8 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::{CLUSTER, KEY, NAMESPACE, PATH, PATIENCE, Stage};
-use crate::console::Look;
-use crate::kubectl::{is_true, text_at};
+use crate::harness::console::Look;
+use crate::harness::kubectl::{is_true, text_at};
 
 /// The pod that reads in a loop; its manifest is beside this file.
 pub(super) const POD: &str = "reader";

@@ -3,8 +3,8 @@
 use anyhow::Context as _;
 
 use super::{Stage, shell};
-use crate::kubectl::quoted;
-use crate::tidy::repository_root;
+use crate::harness::kubectl::quoted;
+use crate::harness::repository_root;
 
 /// The first command of the quick start.
 const BEGIN: &str = "kubectl confman status\n";

@@ -9,9 +9,9 @@ use std::process::Command;
 use anyhow::Context as _;
 
 use super::{NAMESPACE, READER_KEY};
-use crate::kubectl::{Kubectl, quoted};
-use crate::kubernetes::Kubernetes;
-use crate::processes::beside_this_program;
+use crate::harness::kubectl::{Kubectl, quoted};
+use crate::harness::kubernetes::Kubernetes;
+use crate::harness::processes::beside_this_program;
 
 /// How `kubectl` finds the plugin, and whom it asks to complete a command.
 const PLUGIN: [&str; 2] = ["kubectl-confman", "kubectl_complete-confman"];

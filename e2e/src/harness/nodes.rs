@@ -12,8 +12,8 @@ use confman_api::internal::{Identity, Initialise, MemberRole};
 
 use self::foundation::SERVICE_ACCOUNTS;
 pub(crate) use self::foundation::{Addresses, Foundation};
-use crate::load::http::Connection;
-use crate::processes::{Process, free_ports};
+use crate::harness::http::Connection;
+use crate::harness::processes::{Process, free_ports};
 
 /// How long a node may take to answer, and a cluster to find its leader.
 const START_TIMEOUT: Duration = Duration::from_mins(1);

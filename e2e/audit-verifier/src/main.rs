@@ -1,4 +1,4 @@
-//! `audit-verifier`: judges an export of the audit trail from the export alone; see `confman_e2e::audit`.
+//! `audit-verifier`: judges an export of the audit trail from the export alone; see `confman_audit_verifier`.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write as _};
@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use clap::Parser;
-use confman_e2e::audit::{Anchor, Report, verify};
+use confman_audit_verifier::{Anchor, Report, verify};
 
 /// Verifies the chain, the versions and the approvals of an export.
 #[derive(Debug, Parser)]

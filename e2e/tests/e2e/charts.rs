@@ -3,18 +3,18 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use confman_e2e::console::Console;
-use confman_e2e::helm::{CONFMAN, Helm, KINDS};
-use confman_e2e::kubectl::{Kubectl, text_at};
-use confman_e2e::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::console::Console;
+use confman_e2e::harness::helm::{CONFMAN, Helm, KINDS};
+use confman_e2e::harness::kubectl::{Kubectl, text_at};
+use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::repository_root;
 use confman_e2e::story::{INSTALL, SYSTEM};
-use confman_e2e::tidy::repository_root;
 use serde_json::{Value, json};
 
 /// Where operator and admission live: no part of a chart, so that no uninstall takes it away with the stamp keys in it.
 const NAMESPACE: &str = "manifests/namespace.yaml";
 /// Every option, none as it is by default.
-const EVERYTHING: &str = "e2e/tests/charts/everything.yaml";
+const EVERYTHING: &str = "e2e/testdata/everything.yaml";
 const HEAD: &str = "\
 # Everything that comes once for each Kubernetes, rendered from charts by `make generate`:
 #   kubectl apply --server-side -f manifests/install.yaml
@@ -136,7 +136,7 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     let folder = tempfile::tempdir()?;
     for manifest in [
         NAMESPACE,
-        "e2e/tests/charts/monitoring.yaml",
+        "e2e/testdata/monitoring.yaml",
         "manifests/samples/namespace.yaml",
     ] {
         kubectl.run(console, None, &["apply", "-f", manifest])?;

@@ -1,8 +1,8 @@
 //! What happens to a cluster in years, on real pods: after the story its leader dies, a volume is lost, versions change, and
 //! everything is lost and restored. `make lifecycle` runs it.
 
-use confman_e2e::console::Console;
-use confman_e2e::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::console::Console;
+use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::story;
 
 #[test]

@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::Context as _;
 use sha2::{Digest as _, Sha256};
 
-use crate::tidy::repository_root;
+use crate::harness::repository_root;
 
 /// One image.
 #[derive(Clone, Copy, Debug)]

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::Context as _;
-use confman_e2e::console::Console;
-use confman_e2e::kubernetes::{Kubernetes, Origin};
-use confman_e2e::processes::beside_this_program;
-use confman_e2e::tidy::repository_root;
+use confman_e2e::harness::console::Console;
+use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::processes::beside_this_program;
+use confman_e2e::harness::repository_root;
 
 const PEOPLE: [&str; 7] = ["admin", "platform", "ada", "bob", "cleo", "dan", "mallory"];
 

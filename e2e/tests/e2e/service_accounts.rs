@@ -6,12 +6,12 @@ use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use confman_api::internal::Identity;
-use confman_e2e::console::Console;
-use confman_e2e::kubectl::{Kubectl, text_at};
-use confman_e2e::kubernetes::{Kubernetes, Origin};
-use confman_e2e::load::http::Connection;
-use confman_e2e::nodes::{LocalNodes, Options};
-use confman_e2e::processes::beside_this_program;
+use confman_e2e::harness::console::Console;
+use confman_e2e::harness::http::Connection;
+use confman_e2e::harness::kubectl::{Kubectl, text_at};
+use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::nodes::{LocalNodes, Options};
+use confman_e2e::harness::processes::beside_this_program;
 use serde_json::{Value, json};
 
 /// Kubernetes namespace of the accounts.

@@ -8,8 +8,8 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde_json::{Value, json};
 
-use crate::console::{Console, Look};
-use crate::tidy::repository_root;
+use crate::harness::console::{Console, Look};
+use crate::harness::repository_root;
 
 /// How a command is run in a person's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

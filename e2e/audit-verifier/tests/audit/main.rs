@@ -1,16 +1,14 @@
 //! What a cluster exports after any history convinces the second verifier; what was altered, or breaks a rule, does not.
 
-#[path = "audit/alter.rs"]
 mod alter;
-#[path = "audit/workflows.rs"]
 mod workflows;
 
 use confman_api::audit::{AuditBegin, AuditEnd, AuditLine};
+use confman_audit_verifier::{Anchor, Report, verify};
 use confman_core::access::Role;
 use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::digest::Digest;
 use confman_core::ids::NamespacePath;
-use confman_e2e::audit::{Anchor, Report, verify};
 use confman_testing::acts::any_history;
 use confman_testing::builders::{UNREVIEWED, cluster_id, governance, path, seconds, spec, workflow};
 use confman_testing::world::World;
@@ -154,8 +152,7 @@ fn what_is_missing_at_the_end_is_seen_by_the_last_line_or_by_a_noted_head() {
 
 /// The code blocks of `docs/reference/audit-format.md` in `language`.
 fn documented(language: &str) -> Vec<String> {
-    let page = std::fs::read_to_string(confman_e2e::tidy::repository_root().join("docs/reference/audit-format.md"));
-    let page = page.expect("the page is there");
+    let page = include_str!("../../../../docs/reference/audit-format.md");
     let opening = format!("```{language}\n");
     let blocks = page.split(opening.as_str()).skip(1);
     let body = |block: &str| block.split("```").next().unwrap_or_default().trim_end().to_owned();

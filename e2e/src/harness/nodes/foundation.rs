@@ -14,7 +14,7 @@ use ed25519_dalek::SigningKey;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use crate::certificates::Authority;
+use crate::harness::certificates::Authority;
 
 /// Folder with the issuer of service accounts, where a test makes one.
 pub(super) const SERVICE_ACCOUNTS: &str = "service-accounts";

@@ -1,13 +1,13 @@
-//! The real Helm as a person types it, in the version that `e2e/kube/helm` pins.
+//! The real Helm as a person types it, in the version that `e2e/scripts/helm` pins.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use anyhow::Context as _;
 
-use crate::console::Console;
-use crate::kubectl::{Kubectl, quoted};
-use crate::tidy::repository_root;
+use crate::harness::console::Console;
+use crate::harness::kubectl::{Kubectl, quoted};
+use crate::harness::repository_root;
 
 /// The chart of the three kinds, from the repository's root.
 pub const KINDS: &str = "charts/confman-crds";

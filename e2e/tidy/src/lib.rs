@@ -1,4 +1,4 @@
-//! Checks of the repository's own shape: files, names, words, links, scripts. Run by `e2e/tests/tidy.rs`.
+//! Checks of the repository's own shape: files, names, words, links, scripts. Run by `tests/tidy.rs`.
 //!
 //! Each check is a pure function from the tracked files to findings, so that its tests plant a violation as text.
 
@@ -81,10 +81,10 @@ impl fmt::Display for Finding {
     }
 }
 
-/// The repository's root: the folder above this crate.
+/// The repository's root.
 pub fn repository_root() -> PathBuf {
     let crate_folder = Path::new(env!("CARGO_MANIFEST_DIR"));
-    crate_folder.parent().unwrap_or(crate_folder).to_path_buf()
+    crate_folder.ancestors().nth(2).unwrap_or(crate_folder).to_path_buf()
 }
 
 /// Every file that git tracks and that exists, new ones that are not ignored included.

@@ -1,8 +1,8 @@
-//! The repository keeps its own rules; each rule and its planted violation is in `e2e/src/tidy/`.
+//! The repository keeps its own rules; each rule and its planted violation is in `e2e/tidy/src/`.
 
 use std::process::Command;
 
-use confman_e2e::tidy::{self, Finding, arrows, links, names, proofs, reach, scripts, words};
+use confman_tidy::{self as tidy, Finding, arrows, links, names, proofs, reach, scripts, words};
 
 #[test]
 fn names_sizes_and_first_lines_are_in_order() -> anyhow::Result<()> {
@@ -46,4 +46,18 @@ fn every_source_file_is_compiled_by_something() -> anyhow::Result<()> {
     let others = files.iter().filter(|file| file.path == "node/fuzz/Cargo.toml");
     roots.extend(others.flat_map(reach::roots_of_manifest));
     tidy::expect_none(reach::check(&files, &roots))
+}
+
+#[test]
+fn crates_depend_only_along_the_arrows() -> anyhow::Result<()> {
+    let metadata = arrows::Metadata::load(&tidy::repository_root())?;
+    tidy::expect_none(arrows::check(&metadata))
+}
+
+/// A new dependency is a decision: it shows in review as a line of the snapshot (`make generate` writes it again).
+#[test]
+fn direct_dependencies_are_the_committed_ones() -> anyhow::Result<()> {
+    let metadata = arrows::Metadata::load(&tidy::repository_root())?;
+    insta::assert_snapshot!("direct_dependencies", metadata.direct_dependencies());
+    Ok(())
 }

@@ -8,11 +8,16 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::console::{Console, seconds};
-use crate::kubectl::{Identity, Kubectl};
-use crate::story;
-use crate::tidy::repository_root;
+use crate::harness::console::{Console, seconds};
+use crate::harness::kubectl::{Identity, Kubectl};
+use crate::harness::repository_root;
 
+/// Kubernetes namespace of the operator.
+pub const SYSTEM: &str = "confman-system";
+/// Kubernetes namespace of the samples.
+pub const NAMESPACE: &str = "confman-demo";
+/// Everything that comes once for each Kubernetes.
+pub const INSTALL: &str = "manifests/install.yaml";
 /// Label of the operator's Kubernetes namespace where the story brought it: whose it is.
 const OWNER_LABEL: &str = "confman.io/story";
 
@@ -183,7 +188,7 @@ impl Kubernetes {
                 };
                 anyhow::ensure!(owner == self.name, "{}", not_ours(&owner));
                 // While the operator still runs: its pods go first, then what they needed.
-                for what in [["namespace", story::NAMESPACE], ["-f", story::INSTALL]] {
+                for what in [["namespace", NAMESPACE], ["-f", INSTALL]] {
                     let delete = ["delete", what[0], what[1], "--ignore-not-found"];
                     self.kubectl.run(console, None, &delete)?;
                 }
@@ -233,9 +238,8 @@ impl Kubernetes {
         ];
         anyhow::ensure!(self.kubectl.quiet(&definitions)?.is_empty(), "{}", not_ours(""));
         let label = format!("{OWNER_LABEL}={}", self.name);
-        self.kubectl
-            .run(console, None, &["create", "namespace", story::SYSTEM])?;
-        let labelled = ["label", "namespace", story::SYSTEM, &label];
+        self.kubectl.run(console, None, &["create", "namespace", SYSTEM])?;
+        let labelled = ["label", "namespace", SYSTEM, &label];
         self.kubectl.run(console, None, &labelled).map(drop)
     }
 
@@ -243,7 +247,7 @@ impl Kubernetes {
     fn owner(&self) -> anyhow::Result<Option<String>> {
         let printed = self
             .kubectl
-            .quiet(&["get", "namespace", story::SYSTEM, "--ignore-not-found", "-o", "json"])?;
+            .quiet(&["get", "namespace", SYSTEM, "--ignore-not-found", "-o", "json"])?;
         if printed.trim().is_empty() {
             return Ok(None);
         }

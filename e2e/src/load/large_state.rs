@@ -9,11 +9,12 @@ use anyhow::Context as _;
 use confman_api::cluster::ClusterStatusView;
 use confman_api::internal::{Identity, MemberRole};
 
-use crate::load::Work;
-use crate::load::drive::{Client, Measured, Plan, drive};
-use crate::load::http::{Calls, ConfmanClient, Connection, Operation};
-use crate::nodes::{LocalNodes, Options};
-use crate::processes::beside_this_program;
+use super::Work;
+use super::drive::{Client, Measured, Plan, drive};
+use super::http::{Calls, ConfmanClient, Operation};
+use crate::harness::http::Connection;
+use crate::harness::nodes::{LocalNodes, Options};
+use crate::harness::processes::beside_this_program;
 
 /// Bytes of each value that fills the state.
 const VALUE_BYTES: usize = 256 << 10;
@@ -279,7 +280,10 @@ async fn replace(nodes: &mut LocalNodes, leader: usize, node: usize) -> anyhow::
             let is_voter = matches!(member.role, MemberRole::Leader | MemberRole::Follower);
             is_voter && member.node_id != before && member.report.is_some()
         });
-        if now.members.len() == 3 && voters.count() == 3 && crate::nodes::is_ready(&nodes.http[node]).await.is_ok() {
+        if now.members.len() == 3
+            && voters.count() == 3
+            && crate::harness::nodes::is_ready(&nodes.http[node]).await.is_ok()
+        {
             return Ok(began.elapsed());
         }
         anyhow::ensure!(began.elapsed() < PATIENCE, "the new member is not there: {now:?}");
@@ -306,6 +310,6 @@ fn state_bytes(cluster: &ClusterStatusView) -> u64 {
 
 async fn status(nodes: &LocalNodes, node: usize) -> anyhow::Result<ClusterStatusView> {
     let address = &nodes.http[node];
-    let answer = crate::chaos::call::get(address, &nodes.api_key, "/api/v1/admin/status").await?;
+    let answer = crate::harness::http::get(address, &nodes.api_key, "/api/v1/admin/status").await?;
     serde_json::from_value(answer).context("read the status")
 }

@@ -3,10 +3,10 @@
 use std::process::Command;
 
 use anyhow::Context as _;
-use confman_e2e::console::Console;
-use confman_e2e::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::console::Console;
+use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::repository_root;
 use confman_e2e::story;
-use confman_e2e::tidy::repository_root;
 
 #[test]
 #[ignore = "starts a Kubernetes with real pods, and builds Argo CD's code: `make gitops`"]

@@ -1,8 +1,8 @@
 //! The demo's story on real pods, each step asserted, in a Kubernetes of its own that is gone afterwards.
 
-use confman_e2e::console::{Console, seconds};
-use confman_e2e::kubernetes::{Kubernetes, Origin};
-use confman_e2e::processes::{Resident, memory_of};
+use confman_e2e::harness::console::{Console, seconds};
+use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::processes::{Resident, memory_of};
 use confman_e2e::story;
 
 /// Changes that are published to measure the way from approval to read.

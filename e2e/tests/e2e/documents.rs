@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use anyhow::Context as _;
 use confman_api::{limits, openapi};
-use confman_e2e::tidy;
+use confman_e2e::harness::repository_root;
 use serde_json::{Map, Value};
 
 const ABOVE_LIMITS: &str = "\
@@ -45,7 +45,7 @@ const USUAL: [&str; 11] = [
 
 /// Holds the committed page at `docs/NAME` to what is generated.
 fn hold(name: &str, generated: &str) -> anyhow::Result<()> {
-    let path = tidy::repository_root().join("docs").join(name);
+    let path = repository_root().join("docs").join(name);
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
         std::fs::write(&path, generated)?;
     }

@@ -1,0 +1,14 @@
+//! Starts nodes and Kubernetes clusters, and talks to them as a user would.
+
+pub mod certificates;
+pub mod console;
+pub mod helm;
+pub mod http;
+pub mod images;
+pub mod kubectl;
+pub mod kubernetes;
+pub mod nodes;
+pub mod people;
+pub mod processes;
+
+pub use confman_tidy::repository_root;

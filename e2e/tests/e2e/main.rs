@@ -1,0 +1,9 @@
+//! Black-box tests in one binary, to link once. `tests/chaos.rs` is separate because it needs the machine to itself.
+
+mod charts;
+mod documents;
+mod gitops;
+mod kube;
+mod lifecycle;
+mod service_accounts;
+mod story;
