@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::json::{self, Json};
+use super::json::{self, Members as _};
 
 /// One line.
 pub(super) enum Line {
@@ -77,7 +78,7 @@ impl Line {
             }
             return Ok(Self::Begin {
                 cluster_id: begin.text("clusterId")?,
-                filtered: begin.member("filtered") == Some(&Json::Bool(true)),
+                filtered: begin.member("filtered") == Some(&Value::Bool(true)),
             });
         }
         if let Some(hidden) = line.member("hidden") {
@@ -95,7 +96,7 @@ impl Line {
 }
 
 impl Position {
-    fn read(line: &Json) -> Result<Self, String> {
+    fn read(line: &Value) -> Result<Self, String> {
         let position = line.member("position").ok_or("has no position")?;
         Ok(Self {
             id: line.text("id")?,
@@ -110,7 +111,7 @@ impl Position {
 }
 
 impl Event {
-    fn read(line: Json) -> Result<Self, String> {
+    fn read(mut line: Value) -> Result<Self, String> {
         let place = Position::read(&line)?;
         if place.time.is_none() {
             return Err("has no time".to_owned());
@@ -122,6 +123,9 @@ impl Event {
         let key = resource.optional_text("key")?;
         let change = line.member("change").map(Change::read).transpose()?;
         let workflow = line.member("workflow").map(Workflow::read).transpose()?;
+        if let Some(members) = line.as_object_mut() {
+            members.remove("hash");
+        }
         Ok(Self {
             place,
             action: line.text("action")?,
@@ -131,13 +135,13 @@ impl Event {
             key,
             change: change.unwrap_or_default(),
             workflow,
-            computed_hash: hash(&line.without("hash")),
+            computed_hash: hash(&line),
         })
     }
 }
 
 impl Change {
-    fn read(change: &Json) -> Result<Self, String> {
+    fn read(change: &Value) -> Result<Self, String> {
         Ok(Self {
             previous_version: change.optional_number("previousVersion")?,
             new_version: change.optional_number("newVersion")?,
@@ -148,7 +152,7 @@ impl Change {
 }
 
 impl Workflow {
-    fn read(workflow: &Json) -> Result<Self, String> {
+    fn read(workflow: &Value) -> Result<Self, String> {
         Ok(Self {
             request_id: workflow.text("requestId")?,
             state: workflow.text("state")?,
@@ -163,8 +167,7 @@ impl Workflow {
 }
 
 /// `sha256:HEX` of the canonical form.
-pub(super) fn hash(json: &Json) -> String {
-    let digest = Sha256::digest(json::canonical(json));
-    let hex = digest.iter().map(|byte| format!("{byte:02x}"));
-    format!("sha256:{}", hex.collect::<String>())
+pub(super) fn hash(json: &Value) -> String {
+    let canonical = serde_json_canonicalizer::to_vec(json).expect("a value without floats is serialisable");
+    format!("sha256:{}", hex::encode(Sha256::digest(canonical)))
 }

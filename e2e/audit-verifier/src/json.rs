@@ -1,310 +1,160 @@
-//! JSON as it occurs in an export (RFC 8259 with whole numbers only), and its canonical form (RFC 8785). A parser of its
-//! own: one that takes the last of two equal members would show another event than the one that people read.
+//! JSON as it occurs in an export. Duplicate members are refused: a parser that keeps the last one would verify another
+//! event than the one that people read.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
-use std::iter::Peekable;
-use std::str::Chars;
+use std::fmt;
 
-/// Deepest nesting.
-const DEPTH: usize = 16;
+use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
+use serde_json::{Map, Value};
 
-/// A value.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Json {
-    Null,
-    Bool(bool),
-    Number(u64),
-    Text(String),
-    List(Vec<Self>),
-    /// Members in the order of the text.
-    Object(Vec<(String, Self)>),
+const MAX_DEPTH: usize = 16;
+/// RFC 8785 writes numbers as doubles, so different integers above this would have the same hash.
+const MAX_INTEGER: u64 = (1 << 53) - 1;
+
+/// Parses one value that is the whole text.
+pub(super) fn parse(text: &str) -> Result<Value, String> {
+    let mut parser = serde_json::Deserializer::from_str(text);
+    let parsed = Strict { depth: 0 }.deserialize(&mut parser);
+    parsed
+        .and_then(|value| parser.end().map(|()| value))
+        .map_err(|error| format!("is not valid: {error}"))
 }
 
-impl Json {
-    /// A member that is there and not null.
-    pub(super) fn member(&self, name: &str) -> Option<&Self> {
-        let Self::Object(members) = self else {
-            return None;
-        };
-        let found = members.iter().find(|(known, _)| known == name);
-        found.map(|(_, value)| value).filter(|value| **value != Self::Null)
-    }
+/// Builds a [`Value`]. Negative and fractional numbers are refused by the defaults of [`Visitor`].
+#[derive(Clone, Copy)]
+struct Strict {
+    depth: usize,
+}
 
-    /// The object without a member.
-    pub(super) fn without(self, name: &str) -> Self {
-        let Self::Object(mut members) = self else {
-            return self;
-        };
-        members.retain(|(known, _)| known != name);
-        Self::Object(members)
-    }
+impl<'de> DeserializeSeed<'de> for Strict {
+    type Value = Value;
 
-    pub(super) fn optional_text(&self, name: &str) -> Result<Option<String>, String> {
-        match self.member(name) {
-            None => Ok(None),
-            Some(Self::Text(text)) => Ok(Some(text.clone())),
-            Some(_) => Err(format!("has a {name} that is no text")),
+    fn deserialize<D: de::Deserializer<'de>>(self, parser: D) -> Result<Value, D::Error> {
+        if self.depth > MAX_DEPTH {
+            return Err(de::Error::custom("nested too deeply"));
         }
+        parser.deserialize_any(Self { depth: self.depth + 1 })
+    }
+}
+
+impl<'de> Visitor<'de> for Strict {
+    type Value = Value;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "an integer from 0 to {MAX_INTEGER}")
     }
 
-    pub(super) fn text(&self, name: &str) -> Result<String, String> {
+    fn visit_unit<E>(self) -> Result<Value, E> {
+        Ok(Value::Null)
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_u64<E: de::Error>(self, value: u64) -> Result<Value, E> {
+        if value > MAX_INTEGER {
+            return Err(E::invalid_value(de::Unexpected::Unsigned(value), &self));
+        }
+        Ok(value.into())
+    }
+
+    fn visit_str<E>(self, value: &str) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
+        std::iter::from_fn(|| items.next_element_seed(self).transpose()).collect()
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Value, A::Error> {
+        let mut object = Map::new();
+        while let Some(name) = members.next_key::<String>()? {
+            if object.contains_key(&name) {
+                return Err(de::Error::custom(format!("has the member {name:?} twice")));
+            }
+            object.insert(name, members.next_value_seed(self)?);
+        }
+        Ok(object.into())
+    }
+}
+
+/// Typed access to the members of an object.
+pub(super) trait Members {
+    /// A member that is present and not null.
+    fn member(&self, name: &str) -> Option<&Value>;
+
+    fn optional_text(&self, name: &str) -> Result<Option<String>, String> {
+        let text = |value: &Value| value.as_str().map(str::to_owned);
+        let member = self.member(name);
+        member
+            .map(|value| text(value).ok_or_else(|| format!("has a {name} that is no text")))
+            .transpose()
+    }
+
+    fn text(&self, name: &str) -> Result<String, String> {
         self.optional_text(name)?.ok_or_else(|| format!("has no {name}"))
     }
 
-    pub(super) fn optional_number(&self, name: &str) -> Result<Option<u64>, String> {
-        match self.member(name) {
-            None => Ok(None),
-            Some(Self::Number(number)) => Ok(Some(*number)),
-            Some(_) => Err(format!("has a {name} that is no number")),
-        }
+    fn optional_number(&self, name: &str) -> Result<Option<u64>, String> {
+        let number = |value: &Value| value.as_u64().ok_or_else(|| format!("has a {name} that is no number"));
+        self.member(name).map(number).transpose()
     }
 
-    pub(super) fn number(&self, name: &str) -> Result<u64, String> {
+    fn number(&self, name: &str) -> Result<u64, String> {
         self.optional_number(name)?.ok_or_else(|| format!("has no {name}"))
     }
 
-    pub(super) fn texts(&self, name: &str) -> Result<BTreeSet<String>, String> {
-        let items = match self.member(name) {
-            None => return Ok(BTreeSet::new()),
-            Some(Self::List(items)) => items,
-            Some(_) => return Err(format!("has {name} that are no list")),
-        };
-        let texts = items.iter().map(|item| {
-            let Self::Text(text) = item else {
-                return Err(format!("has {name} that are no texts"));
-            };
-            Ok(text.clone())
-        });
-        texts.collect()
+    fn texts(&self, name: &str) -> Result<BTreeSet<String>, String> {
+        let texts = self.member(name).map(serde::Deserialize::deserialize).transpose();
+        texts
+            .map(Option::unwrap_or_default)
+            .map_err(|_| format!("has {name} that are no list of texts"))
     }
 }
 
-/// The canonical form: members sorted by UTF-16 code units, no space, the shortest escapes.
-pub(super) fn canonical(json: &Json) -> String {
-    let mut out = String::new();
-    write(json, &mut out);
-    out
-}
-
-fn write(json: &Json, out: &mut String) {
-    match json {
-        Json::Null => out.push_str("null"),
-        Json::Bool(truth) => out.push_str(if *truth { "true" } else { "false" }),
-        Json::Number(number) => out.push_str(&number.to_string()),
-        Json::Text(text) => write_text(text, out),
-        Json::List(items) => {
-            out.push('[');
-            for (position, item) in items.iter().enumerate() {
-                if position > 0 {
-                    out.push(',');
-                }
-                write(item, out);
-            }
-            out.push(']');
-        }
-        Json::Object(members) => {
-            let mut sorted: Vec<_> = members.iter().collect();
-            sorted.sort_by_cached_key(|(name, _)| name.encode_utf16().collect::<Vec<_>>());
-            out.push('{');
-            for (position, (name, value)) in sorted.into_iter().enumerate() {
-                if position > 0 {
-                    out.push(',');
-                }
-                write_text(name, out);
-                out.push(':');
-                write(value, out);
-            }
-            out.push('}');
-        }
+impl Members for Value {
+    fn member(&self, name: &str) -> Option<&Value> {
+        self.get(name).filter(|value| !value.is_null())
     }
 }
 
-fn write_text(text: &str, out: &mut String) {
-    out.push('"');
-    for character in text.chars() {
-        match character {
-            '"' => out.push_str("\\\""),
-            '\\' => out.push_str("\\\\"),
-            '\u{8}' => out.push_str("\\b"),
-            '\t' => out.push_str("\\t"),
-            '\n' => out.push_str("\\n"),
-            '\u{c}' => out.push_str("\\f"),
-            '\r' => out.push_str("\\r"),
-            control if control < ' ' => {
-                let escaped = write!(out, "\\u{:04x}", u32::from(control));
-                escaped.expect("writing to a string does not fail");
-            }
-            other => out.push(other),
-        }
-    }
-    out.push('"');
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// Parses one value that is the whole text. An object may not have a member twice.
-pub(super) fn parse(text: &str) -> Result<Json, String> {
-    let mut reader = Reader {
-        rest: text.chars().peekable(),
-    };
-    let value = reader.value(0)?;
-    reader.skip_space();
-    match reader.rest.next() {
-        None => Ok(value),
-        Some(_) => Err("has something behind its JSON".to_owned()),
-    }
-}
-
-struct Reader<'a> {
-    rest: Peekable<Chars<'a>>,
-}
-
-impl Reader<'_> {
-    fn skip_space(&mut self) {
-        while self
-            .rest
-            .next_if(|next| matches!(next, ' ' | '\t' | '\r' | '\n'))
-            .is_some()
-        {}
+    fn nested(depth: usize) -> String {
+        format!("{}0{}", "[".repeat(depth), "]".repeat(depth))
     }
 
-    fn expect(&mut self, expected: char) -> Result<(), String> {
-        self.skip_space();
-        match self.rest.next() {
-            Some(found) if found == expected => Ok(()),
-            _ => Err(format!("is no JSON: {expected:?} is missing")),
+    #[test]
+    fn ambiguous_or_malformed_json_is_refused() {
+        let duplicates = [
+            r#"{"a":1,"a":1}"#,
+            r#"{"a":1,"\u0061":2}"#,
+            r#"[{"b":{"a":null,"a":2}}]"#,
+        ];
+        let numbers = [
+            "-1",
+            "-0",
+            "1.0",
+            "1e2",
+            "01",
+            "9007199254740992",
+            "18446744073709551616",
+        ];
+        let strings = [r#""\ud800""#, r#""\udc00""#, r#""\x""#, "\"\t\"", "\"open"];
+        let syntax = ["", "{} {}", "[1,]", "nul", "\u{feff}{}", &nested(MAX_DEPTH + 1)];
+        for text in [&duplicates[..], &numbers, &strings, &syntax].concat() {
+            assert!(parse(text).is_err(), "{text}");
         }
     }
 
-    /// True, and gone, if `wanted` is next.
-    fn has(&mut self, wanted: char) -> bool {
-        self.skip_space();
-        self.rest.next_if_eq(&wanted).is_some()
-    }
-
-    fn value(&mut self, depth: usize) -> Result<Json, String> {
-        if depth > DEPTH {
-            return Err("is nested too deeply".to_owned());
+    #[test]
+    fn valid_json_is_read_as_serde_json_reads_it() {
+        let object = r#" {"a": [0, 9007199254740991, true, null], "b": {"a": "\ud83e\udd80\/\n"}} "#;
+        for text in [object, &nested(MAX_DEPTH)] {
+            assert_eq!(parse(text), Ok(serde_json::from_str(text).expect("JSON")));
         }
-        self.skip_space();
-        match self.rest.peek() {
-            Some('{') => self.object(depth),
-            Some('[') => self.list(depth),
-            Some('"') => self.string().map(Json::Text),
-            Some('0'..='9') => self.number(),
-            Some('t') => self.word("true", Json::Bool(true)),
-            Some('f') => self.word("false", Json::Bool(false)),
-            Some('n') => self.word("null", Json::Null),
-            Some(_) | None => Err("is no JSON: a value is missing".to_owned()),
-        }
-    }
-
-    fn word(&mut self, word: &str, value: Json) -> Result<Json, String> {
-        word.chars().try_for_each(|letter| self.expect_next(letter))?;
-        Ok(value)
-    }
-
-    fn expect_next(&mut self, letter: char) -> Result<(), String> {
-        let found = self.rest.next_if_eq(&letter);
-        found
-            .map(|_| ())
-            .ok_or_else(|| "is no JSON: an unknown word".to_owned())
-    }
-
-    fn object(&mut self, depth: usize) -> Result<Json, String> {
-        self.expect('{')?;
-        let mut members: Vec<(String, Json)> = Vec::new();
-        if self.has('}') {
-            return Ok(Json::Object(members));
-        }
-        loop {
-            self.skip_space();
-            let name = self.string()?;
-            if members.iter().any(|(known, _)| *known == name) {
-                return Err(format!("has the member {name:?} twice"));
-            }
-            self.expect(':')?;
-            members.push((name, self.value(depth + 1)?));
-            if self.has('}') {
-                return Ok(Json::Object(members));
-            }
-            self.expect(',')?;
-        }
-    }
-
-    fn list(&mut self, depth: usize) -> Result<Json, String> {
-        self.expect('[')?;
-        let mut items = Vec::new();
-        if self.has(']') {
-            return Ok(Json::List(items));
-        }
-        loop {
-            items.push(self.value(depth + 1)?);
-            if self.has(']') {
-                return Ok(Json::List(items));
-            }
-            self.expect(',')?;
-        }
-    }
-
-    fn number(&mut self) -> Result<Json, String> {
-        let mut digits = String::new();
-        while let Some(digit) = self.rest.next_if(char::is_ascii_digit) {
-            digits.push(digit);
-        }
-        let is_whole = !matches!(self.rest.peek(), Some('.' | 'e' | 'E'));
-        let is_plain = digits.len() == 1 || !digits.starts_with('0');
-        match digits.parse() {
-            Ok(number) if is_whole && is_plain => Ok(Json::Number(number)),
-            Ok(_) | Err(_) => Err("has a number that occurs in no event".to_owned()),
-        }
-    }
-
-    fn string(&mut self) -> Result<String, String> {
-        self.expect('"')?;
-        let mut text = String::new();
-        loop {
-            match self.rest.next() {
-                Some('"') => return Ok(text),
-                Some('\\') => text.push(self.escape()?),
-                Some(plain) if plain >= ' ' => text.push(plain),
-                Some(_) | None => return Err("is no JSON: a text does not end".to_owned()),
-            }
-        }
-    }
-
-    fn escape(&mut self) -> Result<char, String> {
-        Ok(match self.rest.next() {
-            Some(same @ ('"' | '\\' | '/')) => same,
-            Some('b') => '\u{8}',
-            Some('f') => '\u{c}',
-            Some('n') => '\n',
-            Some('r') => '\r',
-            Some('t') => '\t',
-            Some('u') => self.code_point()?,
-            Some(_) | None => return Err("is no JSON: an unknown escape".to_owned()),
-        })
-    }
-
-    fn code_point(&mut self) -> Result<char, String> {
-        let first = self.unit()?;
-        let pair = if (0xd800..0xdc00).contains(&first) {
-            self.expect_next('\\')?;
-            self.expect_next('u')?;
-            vec![first, self.unit()?]
-        } else {
-            vec![first]
-        };
-        let mut decoded = char::decode_utf16(pair);
-        match (decoded.next(), decoded.next()) {
-            (Some(Ok(character)), None) => Ok(character),
-            _ => Err("is no JSON: half a surrogate pair".to_owned()),
-        }
-    }
-
-    fn unit(&mut self) -> Result<u16, String> {
-        let digits: String = self.rest.by_ref().take(4).collect();
-        let is_hex = digits.len() == 4 && digits.chars().all(|digit| digit.is_ascii_hexdigit());
-        let unit = u16::from_str_radix(&digits, 16).ok().filter(|_| is_hex);
-        unit.ok_or_else(|| "is no JSON: four hex digits are missing".to_owned())
     }
 }

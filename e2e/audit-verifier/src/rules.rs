@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::json;
+
 use super::event::{Event, Workflow, hash};
-use super::json::Json;
 
 /// What the events so far say.
 #[derive(Default)]
@@ -181,18 +182,18 @@ impl Rules {
         if !matches!(operation.as_str(), "Put" | "Delete" | "Rollback") {
             return None;
         }
-        let value_digest = event.change.new_digest.clone();
-        let mut content = vec![
-            ("baseVersion", Json::Number(workflow.base_version?)),
-            ("clusterId", Json::Text(self.cluster_id.clone()?)),
-            ("key", Json::Text(event.key.clone()?)),
-            ("namespace", Json::Text(event.namespace.clone())),
-            ("operation", Json::Text(operation)),
-            ("valueDigest", value_digest.map_or(Json::Null, Json::Text)),
-        ];
-        content.extend(workflow.to_version.map(|version| ("toVersion", Json::Number(version))));
-        let members = content.into_iter().map(|(name, value)| (name.to_owned(), value));
-        Some(hash(&Json::Object(members.collect())))
+        let mut content = json!({
+            "baseVersion": workflow.base_version?,
+            "clusterId": self.cluster_id.as_ref()?,
+            "key": event.key.as_ref()?,
+            "namespace": event.namespace,
+            "operation": operation,
+            "valueDigest": event.change.new_digest,
+        });
+        if let Some(version) = workflow.to_version {
+            content["toVersion"] = version.into();
+        }
+        Some(hash(&content))
     }
 
     /// Versions of a key are 1, 2, 3, … and each follows the one before.
