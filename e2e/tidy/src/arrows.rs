@@ -1,6 +1,6 @@
-//! The dependency arrows of `docs/development/architecture.md`, read from `cargo metadata`.
+//! Which of our crates may depend on which. `deny.toml` restricts third-party crates.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
@@ -9,111 +9,55 @@ use serde::Deserialize;
 
 use super::Finding;
 
-/// What a crate may never depend on, by its own manifest or through others; development dependencies only directly.
-const FORBIDDEN: [(&str, &[&str]); 9] = [
-    (
-        "confman-core",
-        &[
-            OURS,
-            "tokio",
-            "openraft",
-            "rocksdb",
-            "axum",
-            "hyper",
-            "kube",
-            "k8s-openapi",
-        ],
-    ),
-    (
-        "confman-api",
-        &[
-            "confman-store",
-            "confman-node",
-            "confman-crds",
-            "openraft",
-            "rocksdb",
-            "axum",
-            "kube",
-            "k8s-openapi",
-        ],
-    ),
-    (
-        "confman-store",
-        &[
-            "confman-api",
-            "confman-node",
-            "confman-crds",
-            "axum",
-            "tonic",
-            "kube",
-            "k8s-openapi",
-        ],
-    ),
+/// Each crate, and the crates of the workspace that it may depend on.
+const ALLOWED: &[(&str, &[&str])] = &[
+    ("confman-core", &[]),
+    ("confman-api", &["confman-core"]),
+    ("confman-schema", &["confman-api", "confman-core"]),
+    ("confman-replication", &["confman-core"]),
+    ("confman-store", &["confman-core"]),
+    ("confman-sim", &["confman-core", "confman-replication"]),
     (
         "confman-node",
-        &["confman-crds", "confman-operator", "confman-sim", "kube", "k8s-openapi"],
-    ),
-    (
-        "confman-sim",
         &[
             "confman-api",
-            "confman-store",
-            "confman-node",
-            "confman-crds",
-            "confman-operator",
-            "rocksdb",
-            "axum",
-            "tonic",
-            "kube",
-            "k8s-openapi",
-        ],
-    ),
-    (
-        "confman-crds",
-        &[
             "confman-core",
-            "confman-api",
+            "confman-replication",
+            "confman-schema",
             "confman-store",
-            "confman-node",
-            "openraft",
-            "rocksdb",
-            "axum",
         ],
     ),
+    ("confman-crds", &[]),
+    ("confman-translate", &["confman-api", "confman-crds"]),
     (
         "confman-operator",
-        &["confman-store", "confman-node", "openraft", "rocksdb"],
+        &["confman-api", "confman-crds", "confman-translate"],
     ),
-    (
-        "kubectl-confman",
-        &["confman-store", "confman-node", "openraft", "rocksdb"],
-    ),
+    ("kubectl-confman", &["confman-api", "confman-crds", "confman-translate"]),
+    ("confman-audit-verifier", &[]),
+    ("confman-tidy", &[]),
     (
         "confman-e2e",
-        &[
-            "confman-store",
-            "confman-node",
-            "confman-operator",
-            "openraft",
-            "rocksdb",
-        ],
+        &["confman-api", "confman-audit-verifier", "confman-tidy"],
     ),
 ];
 
-/// Stands for every crate of the workspace.
-const OURS: &str = "confman-*";
+/// Crates that the tests of any crate may use, besides test support.
+const ALLOWED_IN_TESTS: [&str; 2] = ["confman-api", "confman-core"];
+
+/// Test support needs no row in [`ALLOWED`], and is only ever a dev-dependency.
+fn is_test_support(name: &str) -> bool {
+    ["-testing", "-samples", "-fuzz"].iter().any(|part| name.contains(part))
+}
 
 /// The part of `cargo metadata` that is used here.
 #[derive(Debug, Deserialize)]
 pub struct Metadata {
     packages: Vec<Package>,
-    workspace_members: Vec<String>,
-    resolve: Resolve,
 }
 
 #[derive(Debug, Deserialize)]
 struct Package {
-    id: String,
     name: String,
     dependencies: Vec<Dependency>,
     targets: Vec<Target>,
@@ -124,6 +68,8 @@ struct Dependency {
     name: String,
     kind: Option<String>,
     optional: bool,
+    /// Set for a crate of this repository.
+    path: Option<String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -131,47 +77,11 @@ struct Target {
     src_path: String,
 }
 
-#[derive(Debug, Deserialize)]
-struct Resolve {
-    nodes: Vec<Node>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Node {
-    id: String,
-    deps: Vec<Edge>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Edge {
-    pkg: String,
-    dep_kinds: Vec<EdgeKind>,
-}
-
-#[derive(Debug, Deserialize)]
-struct EdgeKind {
-    kind: Option<String>,
-}
-
 impl Metadata {
-    /// Asks cargo, for this machine's platform, without the network.
+    /// Asks cargo about the workspace's own crates.
     pub fn load(root: &Path) -> anyhow::Result<Self> {
-        let host = Command::new("rustc").arg("-vV").output().context("run rustc -vV")?;
-        let host = String::from_utf8_lossy(&host.stdout).into_owned();
-        let host = host
-            .lines()
-            .find_map(|line| line.strip_prefix("host: "))
-            .context("rustc -vV names no host")?;
         let output = Command::new("cargo")
-            .args([
-                "metadata",
-                "--format-version",
-                "1",
-                "--locked",
-                "--offline",
-                "--all-features",
-            ])
-            .args(["--filter-platform", host])
+            .args(["metadata", "--format-version=1", "--no-deps", "--offline"])
             .current_dir(root)
             .output()
             .context("run cargo metadata")?;
@@ -182,7 +92,7 @@ impl Metadata {
 
     /// Sources of every target of the workspace, relative to `root`.
     pub fn roots(&self, root: &Path) -> BTreeSet<String> {
-        let targets = self.members().flat_map(|package| &package.targets);
+        let targets = self.packages.iter().flat_map(|package| &package.targets);
         let relative = targets.filter_map(|target| Path::new(&target.src_path).strip_prefix(root).ok());
         relative.map(|path| path.to_string_lossy().into_owned()).collect()
     }
@@ -190,7 +100,7 @@ impl Metadata {
     /// One line for each direct dependency of each crate of the workspace, sorted.
     pub fn direct_dependencies(&self) -> String {
         let mut lines = BTreeSet::new();
-        for package in self.members() {
+        for package in &self.packages {
             for dependency in &package.dependencies {
                 let kind = dependency
                     .kind
@@ -203,181 +113,90 @@ impl Metadata {
         }
         lines.into_iter().collect::<Vec<_>>().join("\n")
     }
-
-    fn members(&self) -> impl Iterator<Item = &Package> {
-        self.packages
-            .iter()
-            .filter(|package| self.workspace_members.contains(&package.id))
-    }
 }
 
 /// Every arrow that may not be.
 pub fn check(metadata: &Metadata) -> Vec<Finding> {
-    let names: BTreeMap<&str, &str> = metadata
+    let mut findings = Vec::new();
+    for package in metadata
         .packages
         .iter()
-        .map(|package| (package.id.as_str(), package.name.as_str()))
-        .collect();
-    let nodes: BTreeMap<&str, &Node> = metadata
-        .resolve
-        .nodes
-        .iter()
-        .map(|node| (node.id.as_str(), node))
-        .collect();
-    let mut findings = Vec::new();
-    for member in metadata.members() {
-        let Some((_, forbidden)) = FORBIDDEN.iter().find(|(name, _)| *name == member.name) else {
-            findings.push(Finding::new(
-                &member.name,
-                0,
-                "has no row in the table of arrows (e2e/src/tidy/arrows.rs)",
-            ));
+        .filter(|package| !is_test_support(&package.name))
+    {
+        let Some((_, allowed)) = ALLOWED.iter().find(|(name, _)| *name == package.name) else {
+            findings.push(Finding::new(&package.name, 0, "has no row in e2e/tidy/src/arrows.rs"));
             continue;
         };
-        let bad = |name: &str| forbidden.contains(&name) || (forbidden.contains(&OURS) && name.starts_with("confman-"));
-        for dependency in member.dependencies.iter().filter(|dependency| bad(&dependency.name)) {
-            findings.push(Finding::new(&member.name, 0, format!("depends on {}", dependency.name)));
-        }
-        for path in indirect(&member.id, &nodes, &names) {
-            if path.len() > 2 && path.last().is_some_and(|last| bad(last)) {
-                findings.push(Finding::new(
-                    &member.name,
-                    0,
-                    format!("depends on {}", path[1..].join(" -> ")),
-                ));
+        for dependency in package
+            .dependencies
+            .iter()
+            .filter(|dependency| dependency.path.is_some())
+        {
+            let name = dependency.name.as_str();
+            let is_for_tests = dependency.kind.as_deref() == Some("dev");
+            if !(allowed.contains(&name) || is_for_tests && (is_test_support(name) || ALLOWED_IN_TESTS.contains(&name)))
+            {
+                findings.push(Finding::new(&package.name, 0, format!("depends on {name}")));
             }
         }
     }
     findings
 }
 
-/// The shortest path of names to everything that `start` needs to be built, `start` first.
-fn indirect<'a>(
-    start: &'a str,
-    nodes: &BTreeMap<&str, &'a Node>,
-    names: &BTreeMap<&str, &'a str>,
-) -> Vec<Vec<&'a str>> {
-    let mut seen = BTreeSet::from([start]);
-    let mut paths = vec![(start, vec![names.get(start).copied().unwrap_or(start)])];
-    let mut next = 0;
-    while let Some((id, path)) = paths.get(next).cloned() {
-        next += 1;
-        for edge in nodes.get(id).map_or(&[][..], |node| &node.deps) {
-            let builds = edge.dep_kinds.iter().any(|kind| kind.kind.as_deref() != Some("dev"));
-            if builds && seen.insert(&edge.pkg) {
-                let mut longer = path.clone();
-                longer.push(names.get(edge.pkg.as_str()).copied().unwrap_or(&edge.pkg));
-                paths.push((&edge.pkg, longer));
-            }
-        }
-    }
-    paths.into_iter().map(|(_, path)| path).collect()
-}
-
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
 
-    /// Names of direct dependencies and their kinds.
-    type Needs<'a> = &'a [(&'a str, Option<&'a str>)];
-
-    /// Crates with their direct dependencies and kinds; those that begin with `confman-` are members.
-    fn metadata(crates: &[(&str, Needs<'_>)]) -> Metadata {
-        let names: BTreeSet<&str> = crates
-            .iter()
-            .flat_map(|(name, needs)| needs.iter().map(|(need, _)| *need).chain([*name]))
-            .collect();
-        let needs = |name: &str| {
-            crates
-                .iter()
-                .find(|(found, _)| *found == name)
-                .map_or(&[][..], |(_, needs)| needs)
-        };
-        let packages: Vec<Value> = names
-            .iter()
-            .map(|name| {
-                let dependencies: Vec<_> = needs(name)
-                    .iter()
-                    .map(|(need, kind)| json!({"name": need, "kind": kind, "optional": false}))
-                    .collect();
-                json!({"id": name, "name": name, "targets": [], "dependencies": dependencies})
-            })
-            .collect();
-        let nodes: Vec<Value> = names
-            .iter()
-            .map(|name| {
-                let deps: Vec<_> = needs(name)
-                    .iter()
-                    .map(|(need, kind)| json!({"pkg": need, "dep_kinds": [{"kind": kind}]}))
-                    .collect();
-                json!({"id": name, "deps": deps})
-            })
-            .collect();
-        let members: Vec<_> = names.iter().filter(|name| name.starts_with("confman-")).collect();
-        serde_json::from_value(json!({"packages": packages, "workspace_members": members, "resolve": {"nodes": nodes}}))
-            .expect("the fixture has the shape of cargo metadata")
-    }
-
-    fn findings(crates: &[(&str, Needs<'_>)]) -> Vec<String> {
-        check(&metadata(crates)).iter().map(Finding::to_string).collect()
+    fn metadata(name: &str, dependency: &str, kind: Option<&str>) -> Metadata {
+        let path = dependency.starts_with("confman-").then_some("..");
+        let dependencies = json!([{"name": dependency, "kind": kind, "optional": false, "path": path}]);
+        let package = json!({"name": name, "targets": [], "dependencies": dependencies});
+        serde_json::from_value(json!({"packages": [package]})).expect("the shape of cargo metadata")
     }
 
     #[test]
-    fn allowed_arrows_pass() {
-        let crates: [(&str, &[_]); 2] = [
-            ("confman-node", &[("confman-store", None), ("openraft", None)]),
-            ("confman-store", &[("confman-core", None), ("rocksdb", None)]),
-        ];
-        assert_eq!(findings(&crates), Vec::<String>::new());
-    }
-
-    #[test]
-    fn a_forbidden_arrow_is_found() {
-        assert_eq!(
-            findings(&[("confman-operator", &[("confman-node", None)]), ("confman-node", &[])]),
-            ["confman-operator: depends on confman-node"]
-        );
-        assert_eq!(
-            findings(&[("confman-core", &[("tokio", Some("dev"))])]),
-            ["confman-core: depends on tokio"]
-        );
-        assert_eq!(
-            findings(&[("confman-core", &[("confman-api", None)]), ("confman-api", &[])]),
-            ["confman-core: depends on confman-api"]
-        );
-    }
-
-    #[test]
-    fn a_forbidden_arrow_through_another_crate_is_found() {
-        let crates: [(&str, &[_]); 2] = [("confman-core", &[("clock", None)]), ("clock", &[("tokio", None)])];
-        assert_eq!(findings(&crates), ["confman-core: depends on clock -> tokio"]);
-    }
-
-    #[test]
-    fn what_only_tests_of_others_need_is_no_arrow() {
-        let crates: [(&str, &[_]); 2] = [
-            ("confman-core", &[("clock", None)]),
-            ("clock", &[("tokio", Some("dev"))]),
-        ];
-        assert_eq!(findings(&crates), Vec::<String>::new());
-    }
-
-    #[test]
-    fn a_crate_without_a_row_is_found() {
-        assert_eq!(
-            findings(&[("confman-new", &[])]),
-            ["confman-new: has no row in the table of arrows (e2e/src/tidy/arrows.rs)"]
-        );
+    fn only_listed_dependencies_and_test_support_pass() {
+        for (name, dependency, kind, expected) in [
+            ("confman-node", "confman-store", None, None),
+            ("confman-node", "openraft", None, None),
+            ("confman-core", "confman-testing", Some("dev"), None),
+            (
+                "confman-core",
+                "confman-testing",
+                None,
+                Some("depends on confman-testing"),
+            ),
+            ("confman-core", "confman-api", None, Some("depends on confman-api")),
+            (
+                "kubectl-confman",
+                "confman-operator",
+                None,
+                Some("depends on confman-operator"),
+            ),
+            (
+                "confman-operator",
+                "confman-node",
+                Some("dev"),
+                Some("depends on confman-node"),
+            ),
+            (
+                "confman-new",
+                "serde",
+                None,
+                Some("has no row in e2e/tidy/src/arrows.rs"),
+            ),
+        ] {
+            let expected = Vec::from_iter(expected.map(|text| Finding::new(name, 0, text)));
+            assert_eq!(check(&metadata(name, dependency, kind)), expected);
+        }
     }
 
     #[test]
     fn direct_dependencies_are_listed_with_their_kind() {
-        let metadata = metadata(&[("confman-core", &[("serde", None), ("insta", Some("dev"))])]);
-        assert_eq!(
-            metadata.direct_dependencies(),
-            "confman-core -> insta (dev)\nconfman-core -> serde"
-        );
+        let listed = |kind| metadata("confman-core", "insta", kind).direct_dependencies();
+        assert_eq!(listed(None), "confman-core -> insta");
+        assert_eq!(listed(Some("dev")), "confman-core -> insta (dev)");
     }
 }

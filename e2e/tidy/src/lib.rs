@@ -1,13 +1,16 @@
-//! Checks of the repository's own shape: files, names, words, links, scripts. Run by `tests/tidy.rs`.
+//! Checks of the repository's own shape: files, names, imports, words, links, scripts.
+//! Run them with `cargo test --workspace --test tidy`.
 //!
 //! Each check is a pure function from the tracked files to findings, so that its tests plant a violation as text.
 
 pub mod arrows;
+pub mod imports;
 pub mod links;
 pub mod names;
 pub mod proofs;
 pub mod reach;
 pub mod scripts;
+mod source;
 pub mod words;
 
 use std::fmt;

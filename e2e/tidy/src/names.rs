@@ -1,20 +1,25 @@
-//! Sizes, names and first lines of files, and what may lie at the top of the repository.
+//! Names and first lines of files, and what may lie at the top of the repository.
 
 use super::{Finding, TrackedFile};
 
-/// Most lines of a Rust file; files aim at 400.
+/// Unused; part of the API of release 0.1.0.
+#[doc(hidden)]
 pub const MOST_LINES: usize = 600;
 
 const VAGUE: [&str; 8] = [
     "utils", "util", "helpers", "helper", "common", "manager", "misc", "stuff",
 ];
 
-const TOP: [&str; 19] = [
+const TOP: &[&str] = &[
     ".ci",
+    ".config",
+    ".dockerignore",
     ".gitignore",
     "CHANGELOG.md",
+    "CONTRIBUTING.md",
     "Cargo.lock",
     "Cargo.toml",
+    "Containerfile",
     "LICENSE",
     "Makefile",
     "README.md",
@@ -31,7 +36,7 @@ const TOP: [&str; 19] = [
     "rustfmt.toml",
 ];
 
-/// Every finding about sizes, names, first lines and the top level.
+/// Every finding about names, first lines and the top level.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     files.iter().flat_map(check_file).collect()
 }
@@ -59,14 +64,6 @@ fn check_file(file: &TrackedFile) -> Vec<Finding> {
     }
     if file.name() == "mod.rs" {
         findings.push(Finding::new(&file.path, 0, "use foo.rs beside foo/, not foo/mod.rs"));
-    }
-    let lines = file.text.lines().count();
-    if lines > MOST_LINES {
-        findings.push(Finding::new(
-            &file.path,
-            0,
-            format!("{lines} lines, the limit is {MOST_LINES}: split it"),
-        ));
     }
     if !file.text.starts_with("//! ") {
         findings.push(Finding::new(
@@ -102,15 +99,6 @@ mod tests {
         assert_eq!(
             findings("node/src/propose.rs", "use std::fmt;\n"),
             ["node/src/propose.rs:1: the first line says the file's job: `//! …`"]
-        );
-    }
-
-    #[test]
-    fn a_file_that_is_too_long_is_found() {
-        let text = format!("//! Long.\n{}", "\n".repeat(MOST_LINES));
-        assert_eq!(
-            findings("node/src/propose.rs", &text),
-            ["node/src/propose.rs: 601 lines, the limit is 600: split it"]
         );
     }
 

@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
-use confman_tidy::{self as tidy, Finding, arrows, links, names, proofs, reach, scripts, words};
+use confman_tidy::{self as tidy, Finding, arrows, imports, links, names, proofs, reach, scripts, words};
 
 #[test]
-fn names_sizes_and_first_lines_are_in_order() -> anyhow::Result<()> {
+fn names_and_first_lines_are_in_order() -> anyhow::Result<()> {
     tidy::expect_none(names::check(&tidy::tracked_files(&tidy::repository_root())?))
 }
 
@@ -46,6 +46,32 @@ fn every_source_file_is_compiled_by_something() -> anyhow::Result<()> {
     let others = files.iter().filter(|file| file.path == "node/fuzz/Cargo.toml");
     roots.extend(others.flat_map(reach::roots_of_manifest));
     tidy::expect_none(reach::check(&files, &roots))
+}
+
+#[test]
+fn no_source_is_included_by_path() -> anyhow::Result<()> {
+    tidy::expect_none(imports::includes(&tidy::tracked_files(&tidy::repository_root())?))
+}
+
+#[test]
+fn top_level_modules_have_no_import_cycle() -> anyhow::Result<()> {
+    let root = tidy::repository_root();
+    let roots = arrows::Metadata::load(&root)?.roots(&root);
+    tidy::expect_none(imports::cycles(&tidy::tracked_files(&root)?, &roots))
+}
+
+/// `deny.toml` cannot say this without listing every user of these crates.
+#[test]
+fn the_core_does_not_depend_on_an_io_runtime() -> anyhow::Result<()> {
+    let output = Command::new("cargo")
+        .args("tree --package confman-core --edges no-dev --all-features --prefix none --offline".split(' '))
+        .current_dir(tidy::repository_root())
+        .output()?;
+    anyhow::ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let tree = String::from_utf8(output.stdout)?;
+    let is_runtime = |line: &str| line.starts_with("tokio ") || line.starts_with("hyper ");
+    anyhow::ensure!(!tree.lines().any(is_runtime), "{tree}");
+    Ok(())
 }
 
 #[test]

@@ -1,0 +1,255 @@
+//! Imports: no cycle between a crate's top-level modules, and no source included by path.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use crate::source::{self, Module};
+use crate::{Finding, TrackedFile};
+
+/// For each top-level module, the modules that it imports and one file that does so.
+type Graph<'a> = BTreeMap<&'a str, BTreeMap<&'a str, &'a str>>;
+
+/// Every file that uses the `path` attribute, or includes source that no build script generated.
+pub fn includes(files: &[TrackedFile]) -> Vec<Finding> {
+    let is_include = |tokens: &[&str]| {
+        matches!(
+            tokens,
+            ["#", "[", "path", "=", ..] | [",", "path", "=", "\"", ")", "]"] | ["include", "!", "(", "\"", ..]
+        )
+    };
+    let sources = files.iter().filter(|file| file.is("rs"));
+    sources
+        .filter(|file| {
+            let tokens = source::tokens(&file.text);
+            (0..tokens.len()).any(|at| is_include(&tokens[at..]))
+        })
+        .map(|file| Finding::new(&file.path, 0, "includes source by path: share it through a library"))
+        .collect()
+}
+
+/// The shortest import cycle through each top-level module of the libraries and binaries among `roots`.
+///
+/// Code under `#[cfg(test)]` is ignored, and so are `#[doc(hidden)]` re-exports, which only keep old paths compiling.
+pub fn cycles(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for root in roots.iter().filter(|root| root.contains("/src/")) {
+        let graph = graph(&source::modules(files, root, false));
+        let mut reported = BTreeSet::new();
+        for cycle in graph.keys().filter_map(|start| shortest_cycle(&graph, start)) {
+            if reported.insert(cycle.iter().copied().collect::<BTreeSet<_>>()) {
+                let steps = cycle
+                    .windows(2)
+                    .map(|step| format!("{} ({})", step[0], graph[step[0]][step[1]]));
+                let steps = steps.collect::<Vec<_>>().join(" -> ");
+                findings.push(Finding::new(root, 0, format!("import cycle: {steps} -> {}", cycle[0])));
+            }
+        }
+    }
+    findings
+}
+
+fn graph<'a>(modules: &[Module<'a>]) -> Graph<'a> {
+    let Some((root, modules)) = modules.split_first() else {
+        return Graph::new();
+    };
+    // For each name at the crate root, the top-level module that provides it.
+    let tops = modules.iter().filter_map(|module| module.path.first());
+    let mut providers: BTreeMap<&str, &str> = tops.map(|top| (*top, *top)).collect();
+    for at in (0..root.tokens.len()).filter(|at| root.tokens[*at] == "use") {
+        for (path, name) in expand(&mut &root.tokens[at + 1..], Vec::new()) {
+            let path = absolute(&[], &path);
+            let Some(provider) = path.first().and_then(|top| providers.get(top).copied()) else {
+                continue;
+            };
+            let globbed = modules
+                .iter()
+                .filter(|module| name == "*" && path.split_last().is_some_and(|(_, parent)| parent == module.path));
+            for name in globbed.flat_map(exported).chain([name]) {
+                providers.entry(name).or_insert(provider);
+            }
+        }
+    }
+    let mut graph = Graph::new();
+    for module in modules {
+        for path in paths(&module.tokens) {
+            let provider = absolute(&module.path, &path)
+                .first()
+                .and_then(|name| providers.get(name));
+            if let Some(provider) = provider.filter(|provider| **provider != module.path[0]) {
+                graph.entry(module.path[0]).or_default().insert(provider, module.file);
+            }
+        }
+    }
+    graph
+}
+
+/// The names that a glob import of `module` can bring in.
+fn exported<'a>(module: &Module<'a>) -> Vec<&'a str> {
+    let names = (0..module.tokens.len()).flat_map(|at| match module.tokens[at..] {
+        ["pub" | ")", "use", ref tree @ ..] => expand(&mut &*tree, Vec::new())
+            .into_iter()
+            .map(|(_, name)| name)
+            .collect(),
+        [
+            "fn" | "struct" | "enum" | "trait" | "type" | "const" | "static",
+            name,
+            ..,
+        ] => vec![name],
+        _ => Vec::new(),
+    });
+    names.collect()
+}
+
+/// Every path that starts with `crate` or `super`, in a `use` or inline.
+fn paths<'a>(mut tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
+    let mut found = Vec::new();
+    loop {
+        match tokens {
+            [] => return found,
+            ["#", "[", "doc", "(", "hidden", ")", "]", "pub", "use", ..] => {
+                tokens = &tokens[source::item_length(tokens)..];
+            }
+            ["crate" | "super", "::", ..] => {
+                found.extend(expand(&mut tokens, Vec::new()).into_iter().map(|(path, _)| path))
+            }
+            [_, rest @ ..] => tokens = rest,
+        }
+    }
+}
+
+/// Consumes a path or use tree, and returns each path in it with the name that it binds.
+fn expand<'a>(tokens: &mut &[&'a str], mut path: Vec<&'a str>) -> Vec<(Vec<&'a str>, &'a str)> {
+    while let [segment, "::", rest @ ..] = *tokens {
+        path.push(segment);
+        *tokens = rest;
+    }
+    match *tokens {
+        [] => Vec::new(),
+        ["{", rest @ ..] => {
+            *tokens = rest;
+            let mut found = Vec::new();
+            while let [next, rest @ ..] = *tokens {
+                match *next {
+                    "}" => {
+                        *tokens = rest;
+                        break;
+                    }
+                    "," => *tokens = rest,
+                    _ => found.extend(expand(tokens, path.clone())),
+                }
+            }
+            found
+        }
+        [last, "as", name, rest @ ..] | [last @ name, rest @ ..] => {
+            *tokens = rest;
+            let name = if *name == "self" {
+                path.last().unwrap_or(name)
+            } else {
+                name
+            };
+            vec![([&path[..], &[*last]].concat(), name)]
+        }
+    }
+}
+
+/// `path`, written in `module`, from the crate root.
+fn absolute<'a>(module: &[&'a str], path: &[&'a str]) -> Vec<&'a str> {
+    let mut resolved = module.to_vec();
+    for segment in path {
+        match *segment {
+            "crate" => resolved.clear(),
+            "super" => drop(resolved.pop()),
+            "self" => {}
+            name => resolved.push(name),
+        }
+    }
+    resolved
+}
+
+/// The modules of the cycle, with `start` first and last.
+fn shortest_cycle<'a>(graph: &Graph<'a>, start: &'a str) -> Option<Vec<&'a str>> {
+    let mut seen = BTreeSet::new();
+    let mut waiting = VecDeque::from([vec![start]]);
+    while let Some(path) = waiting.pop_front() {
+        for next in graph.get(path.last()?).into_iter().flat_map(BTreeMap::keys) {
+            let longer = [&path[..], &[*next]].concat();
+            if *next == start {
+                return Some(longer);
+            } else if seen.insert(next) {
+                waiting.push_back(longer);
+            }
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `a` imports `b`, and `b` and its child have the given source.
+    fn findings(b: &str, child: &str) -> Vec<String> {
+        let root = "mod a; mod b; mod c; pub use a::{A as Renamed, inner::{self, *}}; pub use other::Foreign;";
+        let files = [
+            TrackedFile::new("x/src/lib.rs", root),
+            TrackedFile::new("x/src/a.rs", "use crate::b::B; pub mod inner { pub struct Globbed; }"),
+            TrackedFile::new("x/src/b.rs", b),
+            TrackedFile::new("x/src/b/child.rs", child),
+            TrackedFile::new("x/src/c.rs", "use crate::a;"),
+        ];
+        let roots = BTreeSet::from(["x/src/lib.rs".to_owned()]);
+        cycles(&files, &roots).into_iter().map(|finding| finding.text).collect()
+    }
+
+    #[test]
+    fn a_cycle_is_found_however_the_import_is_written() {
+        for b in [
+            "use crate::a::A;",
+            "use crate::{Foreign, b::{self, B}, a::{A, Z}};",
+            "fn f() { crate::a::g::<u8>() }",
+            "use super::a;",
+            "mod inline { use super::super::a; }",
+            "use crate::Renamed;",
+            "use crate::inner;",
+            "use crate::Globbed;",
+            "#[cfg(test)] use std::fmt; use crate::a;",
+            "struct S { #[cfg(test)] x: u8, y: crate::a::A }",
+        ] {
+            let expected = ["import cycle: a (x/src/a.rs) -> b (x/src/b.rs) -> a"];
+            assert_eq!(findings(b, ""), expected, "{b}");
+        }
+    }
+
+    #[test]
+    fn a_longer_cycle_is_reported_once_with_its_files() {
+        let expected = ["import cycle: a (x/src/a.rs) -> b (x/src/b/child.rs) -> c (x/src/c.rs) -> a"];
+        assert_eq!(findings("mod child;", "use super::super::c;"), expected);
+    }
+
+    #[test]
+    fn comments_tests_and_old_paths_are_no_imports() {
+        for b in [
+            "/// [`crate::a`]\nconst S: &str = \"crate::a\";",
+            "#[cfg(test)] mod child;",
+            "#[cfg(test)] mod tests { fn f() {} use crate::a; }",
+            "#[cfg(test)] fn f<T, U>() { crate::a::g() }",
+            "#[doc(hidden)] pub use crate::a::{A, Z};",
+            "mod inline { use super::a; }",
+            "pub(crate) use crate::Foreign;",
+        ] {
+            assert_eq!(findings(b, "use crate::a;"), [""; 0], "{b}");
+        }
+    }
+
+    #[test]
+    fn source_included_by_path_is_found() {
+        for (text, expected) in [
+            ("#[path = \"../a.rs\"] mod a;", 1),
+            ("#[cfg_attr(unix, path = \"a.rs\")] mod a;", 1),
+            ("include!(\"a.rs\");", 1),
+            ("include!(concat!(env!(\"OUT_DIR\"), \"/a.rs\"));", 0),
+            ("// #[path = \"a.rs\"]\nfn f() { warn!(error, path = \"/\"); }", 0),
+        ] {
+            assert_eq!(includes(&[TrackedFile::new("a.rs", text)]).len(), expected, "{text}");
+        }
+    }
+}
