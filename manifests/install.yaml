@@ -2993,7 +2993,6 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: confman-admission
-
 ---
 # Source: confman/templates/admission-rbac.yaml
 # What admission may do: read what a stamp refers to, ask RBAC, write its own CA, and keep its own two Secrets.
@@ -3004,7 +3003,6 @@ metadata:
   namespace: confman-system
   labels:
     app.kubernetes.io/part-of: confman
-
 ---
 # Source: confman/templates/operator-rbac.yaml
 # What the operator may do everywhere: read our kinds and write their status. It reads no Secret outside of the Kubernetes
@@ -3016,7 +3014,6 @@ metadata:
   namespace: confman-system
   labels:
     app.kubernetes.io/part-of: confman
-
 ---
 # Source: confman/templates/admission-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3040,7 +3037,6 @@ rules:
     resources: [mutatingwebhookconfigurations]
     resourceNames: [confman-admission]
     verbs: [get, patch]
-
 ---
 # Source: confman/templates/operator-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3105,7 +3101,6 @@ rules:
   # The public keys of ServiceAccount tokens, for nodes that pods log in to with theirs.
   - nonResourceURLs: [/.well-known/openid-configuration, /openid/v1/jwks]
     verbs: [get]
-
 ---
 # Source: confman/templates/operator-rbac.yaml
 # What the operator needs where a ConfmanCluster lives. Bind it there, and only there:
@@ -3150,7 +3145,6 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [list, patch, delete]
-
 ---
 # Source: confman/templates/operator-rbac.yaml
 # What the operator needs in a Kubernetes namespace that paths are delegated to, each only where it is used: to write
@@ -3165,7 +3159,6 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch, create, update, delete]
-
 ---
 # Source: confman/templates/operator-rbac.yaml
 # What a team binds to the operator where its webhooks have their Secrets. Only those labelled confman.io/use=webhook are used; a
@@ -3182,7 +3175,6 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get]
-
 ---
 # Source: confman/templates/roles.yaml
 # Roles for people. They open the door at the API server; the nodes' own roles decide what counts.
@@ -3200,7 +3192,6 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters, confignamespaces, publishrequests]
     verbs: [get, list, watch]
-
 ---
 # Source: confman/templates/roles.yaml
 # Asks for changes, and withdraws or deletes its own. Whoever acts on a change may look at where it goes.
@@ -3220,7 +3211,6 @@ rules:
   - apiGroups: [confman.io]
     resources: [publishrequests/status]
     verbs: [get, patch]
-
 ---
 # Source: confman/templates/roles.yaml
 # Reviews changes of others. Bind it with resourceNames of your own for single config namespaces.
@@ -3240,7 +3230,6 @@ rules:
   - apiGroups: [confman.io]
     resources: [confignamespaces]
     verbs: [get, list, watch, approve]
-
 ---
 # Source: confman/templates/roles.yaml
 # Declares config namespaces, their roles and their workflow. Who can log in to a cluster is governed too: changing that takes
@@ -3262,7 +3251,6 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters]
     verbs: [get, list, watch, govern]
-
 ---
 # Source: confman/templates/roles.yaml
 # Makes and removes clusters, and chooses the image that their nodes run: that is control over them.
@@ -3279,7 +3267,6 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters/scale]
     verbs: [get, update, patch]
-
 ---
 # Source: confman/templates/roles.yaml
 # Reads values, versions and the audit trail with `kubectl confman`, through a port that is forwarded to a node. The nodes ask for a
@@ -3314,7 +3301,6 @@ subjects:
   - kind: ServiceAccount
     name: confman-admission
     namespace: confman-system
-
 ---
 # Source: confman/templates/operator-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3331,7 +3317,6 @@ subjects:
   - kind: ServiceAccount
     name: confman-operator
     namespace: confman-system
-
 ---
 # Source: confman/templates/admission-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3353,7 +3338,6 @@ rules:
     resources: [configmaps]
     resourceNames: [confman-stamp-keys]
     verbs: [get, patch]
-
 ---
 # Source: confman/templates/operator-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3375,7 +3359,6 @@ rules:
     resources: [configmaps]
     resourceNames: [confman-stamp-keys]
     verbs: [get]
-
 ---
 # Source: confman/templates/admission-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3429,7 +3412,6 @@ spec:
     - name: webhook
       port: 443
       targetPort: webhook
-
 ---
 # Source: confman/templates/admission.yaml
 apiVersion: apps/v1
@@ -3479,6 +3461,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            - name: CONFMAN_NODE_IMAGE
+              value: "localhost/confman-node:0.2.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -3557,6 +3541,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            - name: CONFMAN_NODE_IMAGE
+              value: "localhost/confman-node:0.2.0"
           ports:
             - name: observe
               containerPort: 8081
@@ -3717,7 +3703,6 @@ spec:
         has(object.spec.draft)]
         .filter(given, given).size() == (object.spec.operation == 'Put' ? 1 : 0)
       message: "spec: operation Put takes exactly one of value, json, text, binary, secretRef and draft; Delete and Rollback take none of them"
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -3768,7 +3753,6 @@ spec:
         && variables.was.all(k, k == 'reviews' || k in variables.now))
       reason: Forbidden
       message: "status fields other than reviews are written by the operator"
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -3806,7 +3790,6 @@ spec:
     - expression: "has(object.metadata.annotations) && 'confman.io/governance-stamp' in object.metadata.annotations"
       reason: Forbidden
       message: "the annotation confman.io/governance-stamp is missing; is the admission webhook installed?"
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -3863,7 +3846,6 @@ spec:
         && variables.was.all(k, k == 'reviews' || k in variables.now))
       reason: Forbidden
       message: "this status is written by the operator"
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -3904,7 +3886,6 @@ spec:
         request.userInfo.username + ' may not delete the open request ' + oldObject.metadata.name + ' of '
         + oldObject.spec.?requestedBy.?username.orValue('somebody else') + ': only its requester and approvers of config namespace '
         + oldObject.spec.namespaceRef.name + ' may'
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -3944,7 +3925,6 @@ spec:
       messageExpression: >-
         request.userInfo.username + ' may not change ownerReferences or finalizers of request ' + oldObject.metadata.name
         + ': only its requester and approvers of config namespace ' + oldObject.spec.namespaceRef.name + ' may'
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -3973,7 +3953,6 @@ spec:
         authorizer.group('confman.io').resource('confignamespaces').namespace(oldObject.metadata.namespace).name(oldObject.metadata.name).check('govern').allowed()
       reason: Forbidden
       messageExpression: "request.userInfo.username + ' may not delete config namespace ' + oldObject.metadata.name + ': the verb `govern` is missing'"
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4012,7 +3991,6 @@ spec:
         && (!(k in object.spec) || object.spec[k] == oldObject.spec[k]))
       reason: Forbidden
       message: "the annotation confman.io/governance-stamp is missing; is the admission webhook installed?"
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4046,7 +4024,6 @@ spec:
     - expression: "request.userInfo.username == 'system:serviceaccount:confman-system:confman-admission'"
       reason: Forbidden
       message: "ConfigMap confman-stamp-keys is written by admission only"
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4058,7 +4035,6 @@ metadata:
 spec:
   policyName: confman-requester
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4070,7 +4046,6 @@ metadata:
 spec:
   policyName: confman-review
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4082,7 +4057,6 @@ metadata:
 spec:
   policyName: confman-governance
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4094,7 +4068,6 @@ metadata:
 spec:
   policyName: confman-governance-review
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4106,7 +4079,6 @@ metadata:
 spec:
   policyName: confman-request-deletion
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4118,7 +4090,6 @@ metadata:
 spec:
   policyName: confman-request-ownership
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4130,7 +4101,6 @@ metadata:
 spec:
   policyName: confman-governance-deletion
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -4142,7 +4112,6 @@ metadata:
 spec:
   policyName: confman-cluster-governance
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1

@@ -9,6 +9,20 @@ image:
   pullPolicy: IfNotPresent
 # Secrets in the release's namespace, as a list of {name: …}.
 imagePullSecrets: []
+# Image of clusters that set no spec.image. Default: confman-node with the registry and tag of the operator.
+nodeImage: ""
+
+# A first ConfmanCluster, with RoleBindings for its admins. Helm never deletes the cluster or its namespace.
+cluster:
+  create: false
+  name: confman
+  namespace: confman
+  # Set to false if the namespace exists.
+  createNamespace: true
+  # Root admins, as `kubectl auth whoami` prints them: at least two people.
+  admins: []
+  # Other fields of the ConfmanCluster's spec. Subjects in rootAdmins are added to the admins, without RoleBindings.
+  spec: {}
 
 # Kubernetes namespaces in which a ConfmanCluster may live: the operator may make Secrets, Services and a StatefulSet there. They
 # have to be there already. Never the release's own, where the stamp keys are.

@@ -6,6 +6,16 @@ image:
   pullPolicy: Always
 imagePullSecrets:
   - name: registry
+nodeImage: registry.example:5000/stores/confman-node:4.5.6
+cluster:
+  create: true
+  name: first
+  namespace: confman-demo
+  createNamespace: false
+  admins: [ada, "arn:aws:iam::1:user/bob", "system:serviceaccount:flux-system:helm-controller"]
+  spec:
+    replicas: 5
+    rootAdmins: ["group:platform"]
 clusterNamespaces: [confman-demo]
 operator:
   replicas: 3

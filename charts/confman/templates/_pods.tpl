@@ -12,6 +12,12 @@ app.kubernetes.io/part-of: confman
 {{- with .Values.image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
+{{/* The image of clusters without spec.image. */}}
+{{- define "confman.nodeImage" -}}
+{{- $repository := regexReplaceAll "[^/]+$" .Values.image.repository "confman-node" }}
+{{- .Values.nodeImage | default (printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion)) }}
+{{- end }}
+
 {{/* Where the pods may run, and how they get their image. */}}
 {{- define "confman.scheduling" -}}
 {{- with pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}

@@ -51,6 +51,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            - name: CONFMAN_NODE_IMAGE
+              value: {{ include "confman.nodeImage" . | quote }}
             {{- with .Values.logLevel }}
             - name: CONFMAN_LOG
               value: {{ quote . }}
