@@ -48,11 +48,10 @@ e2e: build ## Run only the story on real pods
 	@$(STEP) "story on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
 
 .PHONY: lifecycle
-lifecycle: prepare ## After the story: lose the leader, a volume, everything; upgrade, back up and restore (real pods; builds a second program)
-	@e2e/scripts/next-version
-	@$(MAKE) build
+lifecycle: build ## Upgrade from the last release, lose the leader, a volume, everything, and restore (real pods; builds that release once)
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(STEP) "the life of a cluster on real pods" cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture
+	@released=$$(e2e/scripts/released); $(STEP) "the life of a cluster on real pods" env CONFMAN_RELEASED="$$released" \
+	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture
 
 .PHONY: proofs
 proofs: prepare ## Play a million random workflows, or WORKFLOWS of them, and every order of six commands (release build)

@@ -76,6 +76,8 @@ pub struct Stage<'a> {
     pub open: String,
     /// What manifests say instead of the names of the images, and of the person who installs.
     replacements: Vec<Replacement>,
+    /// Directory with the binaries of the last release, while those run instead of this build.
+    released: Option<PathBuf>,
     /// Where such manifests are written, and stay for as long as this Kubernetes does.
     folder: PathBuf,
     /// Part of the name of each request that is made by hand, so that the story can be played again on the same Kubernetes.
@@ -100,6 +102,7 @@ impl<'a> Stage<'a> {
             published: Vec::new(),
             open: String::new(),
             replacements: Vec::new(),
+            released: None,
             folder: kubernetes.folder()?,
             run: format!("{:x}", since_epoch.as_secs()),
         })
@@ -227,6 +230,21 @@ pub fn play<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Res
 /// As [`play`].
 pub fn begin<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<Stage<'a>> {
     play_steps(console, kubernetes, &STORY[..UNTIL_IT_SERVES])
+}
+
+/// Plays the whole story on the last release: its charts, and its node and operator from `binaries`. [`LIFECYCLE`] goes on from there.
+///
+/// # Errors
+/// As [`play`].
+pub fn play_released<'a>(
+    console: &'a Console,
+    kubernetes: &'a Kubernetes,
+    binaries: PathBuf,
+) -> anyhow::Result<Stage<'a>> {
+    let mut stage = Stage::new(console, kubernetes)?;
+    stage.released = Some(binaries);
+    stage.play(STORY)?;
+    Ok(stage)
 }
 
 fn play_steps<'a>(console: &'a Console, kubernetes: &'a Kubernetes, steps: &[Step]) -> anyhow::Result<Stage<'a>> {

@@ -13,6 +13,11 @@ use crate::harness::repository_root;
 pub const KINDS: &str = "charts/confman-crds";
 /// The chart of operator and admission.
 pub const CONFMAN: &str = "charts/confman";
+/// [`KINDS`] and [`CONFMAN`] of release 0.1.0: `helm package` of commit 75f5803.
+pub const RELEASED: [&str; 2] = [
+    "e2e/testdata/0.1.0/confman-crds-0.1.0.tgz",
+    "e2e/testdata/0.1.0/confman-0.1.0.tgz",
+];
 
 /// Helm, and the Kubernetes that it speaks to.
 #[derive(Clone, Debug, Default)]

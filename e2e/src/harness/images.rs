@@ -38,6 +38,9 @@ pub const IMAGES: [Image; 3] = [
     },
 ];
 
+/// How the charts name the default of `spec.image`.
+const DEFAULT_NODE_IMAGE: &str = concat!("localhost/confman-node:", env!("CARGO_PKG_VERSION"));
+
 /// Text in a manifest, and what stands there instead.
 pub type Replacement = (String, String);
 
@@ -61,7 +64,12 @@ pub fn pushed(variable: impl Fn(&str) -> Option<String>) -> anyhow::Result<Vec<R
     let mut missing = Vec::new();
     for image in IMAGES {
         match variable(image.variable).filter(|reference| !reference.is_empty()) {
-            Some(reference) => replacements.push((image.reference.to_owned(), reference)),
+            Some(reference) => {
+                replacements.push((image.reference.to_owned(), reference.clone()));
+                if image.program == "confman-node" {
+                    replacements.push((DEFAULT_NODE_IMAGE.to_owned(), reference));
+                }
+            }
             None => missing.push(how_to_push(image)),
         }
     }

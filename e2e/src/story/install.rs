@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{CLUSTER, NAMESPACE, PATIENCE, READER_KEY, SAMPLES, SYSTEM, Stage};
 use crate::harness::console::Look;
-use crate::harness::helm::{CONFMAN, Helm, KINDS};
+use crate::harness::helm::{CONFMAN, Helm, KINDS, RELEASED};
 use crate::harness::images::{IMAGES, Replacement, pushed, subject, tagged};
 use crate::harness::kubectl::{is_true, text_at};
 use crate::harness::kubernetes::Origin;
@@ -22,8 +22,12 @@ const CONFIG_NAMESPACES: [&str; 3] = ["teams", "payments", "shop"];
 pub(super) fn load_images(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     match stage.kubernetes.origin {
         Origin::Local | Origin::Kind => {
+            stage.replacements.clear();
             for image in IMAGES {
-                let program = beside_this_program(image.program)?;
+                let program = match &stage.released {
+                    Some(directory) if image.program != "reader" => directory.join(image.program),
+                    _ => beside_this_program(image.program)?,
+                };
                 let reference = tagged(image.reference, &program)?;
                 stage.kubernetes.load_image(stage.console, &reference, &program)?;
                 stage.replacements.push((image.reference.to_owned(), reference));
@@ -44,12 +48,10 @@ pub(super) fn load_images(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     Ok(format!("{} images", IMAGES.len()))
 }
 
-/// Loads the image of one more node program; returns its reference.
-pub(super) fn load(stage: &Stage<'_>, program: &str) -> anyhow::Result<String> {
-    let program = beside_this_program(program)?;
-    let reference = tagged("localhost/confman-node:next", &program)?;
-    stage.kubernetes.load_image(stage.console, &reference, &program)?;
-    Ok(reference)
+/// The image of the nodes, once it is loaded.
+pub(super) fn node_image(stage: &Stage<'_>) -> anyhow::Result<String> {
+    let (repository, tag) = tagged_as(&stage.replacements, "localhost/confman-node")?;
+    Ok(format!("{repository}:{tag}"))
 }
 
 /// Installs everything that comes once for each Kubernetes, and asks whether it works.
@@ -60,13 +62,17 @@ pub(super) fn install_operator(stage: &mut Stage<'_>) -> anyhow::Result<String> 
         .briefly(console, &["apply", "-f", "manifests/namespace.yaml"])?;
     let operator = tagged_as(&stage.replacements, "localhost/confman-operator")?;
     let set = format!("image.repository={},image.tag={}", operator.0, operator.1);
-    let kinds = ["upgrade", "--install", "confman-crds", KINDS, "-n", SYSTEM];
+    let ([kinds, confman], set) = match stage.released {
+        Some(_) => (RELEASED, set),
+        None => ([KINDS, CONFMAN], format!("{set},nodeImage={}", node_image(stage)?)),
+    };
+    let kinds = ["upgrade", "--install", "confman-crds", kinds, "-n", SYSTEM];
     helm.briefly(console, &kinds)?;
     let confman = [
         "upgrade",
         "--install",
         "confman",
-        CONFMAN,
+        confman,
         "-n",
         SYSTEM,
         "--wait",

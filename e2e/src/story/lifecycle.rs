@@ -6,11 +6,10 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::day_two::{await_members, uids};
-use super::install::{await_ready, leader, load};
+use super::install::{await_ready, install_operator, leader, load_images, node_image};
 use super::reading::{await_value, counted};
 use super::{CLUSTER, NAMESPACE, PATIENCE, PLACE, SAMPLES, SYSTEM, Stage, Step};
 use crate::harness::console::Look;
-use crate::harness::helm::{CONFMAN, Helm};
 use crate::harness::kubectl::{condition, is_true, text_at};
 
 /// Longest time in which a reader may have to try again, because the node that it asks has just died.
@@ -22,8 +21,14 @@ const CLUSTER_STATUS: &str = "kubectl describe confmancluster demo";
 const PODS: &str = "kubectl get pods,persistentvolumeclaims -o wide";
 const RESTORE_LOGS: &str = "kubectl logs demo-0 --all-containers --tail=50";
 
-/// The scenes, in order, after the story.
+/// The scenes, in order, after [`play_released`](super::play_released).
 pub const LIFECYCLE: &[Step] = &[
+    Step {
+        title: "Operator and nodes are upgraded to this build; every read is answered",
+        why: "One node at a time, the leader last, and each only while all others are well.",
+        run: upgrade,
+        look_at: &[CLUSTER_STATUS, PODS],
+    },
     Step {
         title: "The leader dies without a word",
         why: "Nothing that was acknowledged is lost: a majority had it on disk.",
@@ -40,12 +45,6 @@ pub const LIFECYCLE: &[Step] = &[
         title: "A volume is lost",
         why: "Its node comes back empty, as a new member: an old log never votes again.",
         run: lose_volume,
-        look_at: &[CLUSTER_STATUS, PODS],
-    },
-    Step {
-        title: "Operator and nodes get another version; every read is answered",
-        why: "One node at a time, the leader last, and each only while all others are well.",
-        run: upgrade,
         look_at: &[CLUSTER_STATUS, PODS],
     },
     Step {
@@ -143,13 +142,16 @@ fn lose_volume(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     Ok(format!("{follower} is a new member and has everything again"))
 }
 
-/// Upgrades the chart so that its pods are replaced, and waits until a new operator leads.
-fn upgrade_operator(stage: &Stage<'_>) -> anyhow::Result<()> {
+/// Upgrades the charts to this build, and waits until a new operator leads.
+fn upgrade_operator(stage: &mut Stage<'_>) -> anyhow::Result<()> {
+    let old = stage.kubectl.quiet(&["-n", SYSTEM, "get", "pods", "-o", "name"])?;
+    stage
+        .released
+        .take()
+        .context("the story was not played on the last release")?;
+    load_images(stage)?;
+    install_operator(stage)?;
     let (console, kubectl) = (stage.console, &stage.kubectl);
-    let old = kubectl.quiet(&["-n", SYSTEM, "get", "pods", "-o", "name"])?;
-    let mut upgrade = vec!["upgrade", "confman", CONFMAN, "-n", SYSTEM, "--wait"];
-    upgrade.extend(["--reset-then-reuse-values", "--set", "podAnnotations.version=next"]);
-    Helm::of(kubectl).briefly(console, &upgrade)?;
     kubectl.wait_for(console, (SYSTEM, "lease", "confman-operator"), PATIENCE, |lease| {
         let holder = text_at(lease, "/spec/holderIdentity");
         Ok(if old.contains(holder) {
@@ -169,7 +171,7 @@ fn upgrade(stage: &mut Stage<'_>) -> anyhow::Result<String> {
         uids(stage, 3)? == old,
         "a node restarted because the operator was upgraded"
     );
-    let next = load(stage, "confman-node-next")?;
+    let next = node_image(stage)?;
     let image = format!(r#"{{"spec": {{"image": "{next}"}}}}"#);
     let patch = ["patch", "confmancluster", CLUSTER, "--type=merge", "-p", &image];
     stage.kubectl.run(stage.console, None, &patch)?;

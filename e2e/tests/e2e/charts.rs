@@ -1,10 +1,8 @@
 //! The charts, by the real Helm: what they render, what they refuse, and what outlives them.
 
-use std::path::Path;
-
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
-use confman_e2e::harness::helm::{CONFMAN, Helm, KINDS};
+use confman_e2e::harness::helm::{CONFMAN, Helm, KINDS, RELEASED};
 use confman_e2e::harness::kubectl::{Kubectl, text_at};
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::repository_root;
@@ -103,6 +101,18 @@ fn a_wrong_value_is_refused_by_its_name() -> anyhow::Result<()> {
             "clusterNamespaces={confman-system}",
             "clusterNamespaces: confman-system",
         ),
+        ("cluster.create=true", "at least two people"),
+        ("cluster.create=true,cluster.admins={ada}", "at least two people"),
+        (
+            "cluster.create=true,cluster.admins={ada,kubernetes-admin,system:admin}",
+            "at least two people",
+        ),
+        ("cluster.create=true,cluster.admins={ada,ada}", "/cluster/admins"),
+        (
+            "cluster.create=true,cluster.admins={ada,bob},cluster.namespace=confman-system",
+            "cluster.namespace: confman-system",
+        ),
+        ("cluster.name=1st", "/cluster/name"),
         ("networkPolicy.enabled=true", "/networkPolicy/apiServers"),
         ("networkPolicy.apiServers={10.0.0.1}", "/networkPolicy/apiServers/0"),
         (
@@ -121,6 +131,27 @@ fn a_wrong_value_is_refused_by_its_name() -> anyhow::Result<()> {
 }
 
 #[test]
+fn the_default_node_image_has_the_registry_and_tag_of_the_operator() -> anyhow::Result<()> {
+    for (values, expected) in [
+        (
+            "image.repository=here:5000/a/operator,image.tag=v1",
+            "here:5000/a/confman-node:v1",
+        ),
+        (
+            "image.repository=operator",
+            concat!("confman-node:", env!("CARGO_PKG_VERSION")),
+        ),
+        ("image.tag=v1,nodeImage=there/node:v2", "there/node:v2"),
+    ] {
+        let rendered = Helm::default().quiet(&["template", "confman", CONFMAN, "--set", values])?;
+        let words = rendered.split_whitespace().collect::<Vec<_>>().join(" ");
+        let variable = format!("name: CONFMAN_NODE_IMAGE value: \"{expected}\"");
+        anyhow::ensure!(words.matches(&variable).count() == 2, "{values}: {rendered}");
+    }
+    Ok(())
+}
+
+#[test]
 fn clusters_and_stamp_keys_outlive_upgrade_uninstall_and_reinstall() -> anyhow::Result<()> {
     let console = Console::default();
     let name = format!("charts-test-{}", std::process::id());
@@ -133,7 +164,6 @@ fn clusters_and_stamp_keys_outlive_upgrade_uninstall_and_reinstall() -> anyhow::
 fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     let kubectl = &kubernetes.kubectl;
     let helm = Helm::of(kubectl);
-    let folder = tempfile::tempdir()?;
     for manifest in [
         NAMESPACE,
         "e2e/testdata/monitoring.yaml",
@@ -141,13 +171,12 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     ] {
         kubectl.run(console, None, &["apply", "-f", manifest])?;
     }
-    let kinds = |version: &str| package(&helm, KINDS, version, folder.path());
-    let confman = |version: &str| package(&helm, CONFMAN, version, folder.path());
+    let [released_kinds, released_confman] = RELEASED;
 
-    install(console, &helm, "confman-crds", &kinds("0.0.1")?, &[])?;
+    install(console, &helm, "confman-crds", released_kinds, &["--wait"])?;
     // No operator and no admission run here: this is what they would leave.
     kubectl.run(console, None, &["apply", "-f", "manifests/samples/nodes.yaml"])?;
-    install(console, &helm, "confman", &confman("0.0.1")?, &[])?;
+    install(console, &helm, "confman", released_confman, &[])?;
     let key = [
         "-n",
         SYSTEM,
@@ -159,9 +188,39 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     ];
     kubectl.run(console, None, &key)?;
     trust_admission(console, kubectl)?;
-    let before = kept(kubectl)?;
+    let released = uids(kubectl, &KEPT[..3])?;
 
     install(console, &helm, "confman-crds", KINDS, &[])?;
+    // With this flag Helm does not read the defaults of new values.
+    install(console, &helm, "confman", CONFMAN, &["--reuse-values"])?;
+    let create = [
+        "--reuse-values",
+        "--set",
+        "cluster.create=true,cluster.admins={ada,bob}",
+    ];
+    install(console, &helm, "confman", CONFMAN, &create)?;
+    install(
+        console,
+        &helm,
+        "confman",
+        CONFMAN,
+        &["--reuse-values", "--set", "cluster.spec.replicas=5"],
+    )?;
+    let cluster = kubectl.get("confman", "confmancluster", "confman")?;
+    let spec = &cluster.context("the chart creates a cluster")?["spec"];
+    anyhow::ensure!(
+        spec["replicas"] == 5 && spec["rootAdmins"] == json!(["user:ada", "user:bob"]),
+        "{spec}"
+    );
+    let before = kept(kubectl)?;
+    anyhow::ensure!(before.starts_with(&released), "an upgrade replaced what is to be kept");
+    install(
+        console,
+        &helm,
+        "confman",
+        CONFMAN,
+        &["--reuse-values", "--set", "cluster.create=false"],
+    )?;
     install(console, &helm, "confman", CONFMAN, &["--values", EVERYTHING])?;
     anyhow::ensure!(kept(kubectl)? == before, "an upgrade replaced what is to be kept");
     let webhooks = kubectl.get("", "mutatingwebhookconfigurations", "confman-admission")?;
@@ -182,9 +241,10 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
         "the operator outlived its chart"
     );
     anyhow::ensure!(kept(kubectl)? == before, "uninstalling took what is to be kept");
+    uids(kubectl, &[("confman-demo", "confmancluster", "first")])?;
 
     install(console, &helm, "confman-crds", KINDS, &[])?;
-    install(console, &helm, "confman", CONFMAN, &[])?;
+    install(console, &helm, "confman", CONFMAN, &create[1..])?;
     anyhow::ensure!(kept(kubectl)? == before, "reinstalling replaced what is to be kept");
     Ok(())
 }
@@ -193,24 +253,6 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
 fn install(console: &Console, helm: &Helm, release: &str, chart: &str, more: &[&str]) -> anyhow::Result<()> {
     let install = ["upgrade", "--install", release, chart, "--namespace", SYSTEM];
     helm.run(console, &[&install, more].concat()).map(drop)
-}
-
-/// The chart as another version of it would be released; the path of the archive.
-fn package(helm: &Helm, chart: &str, version: &str, folder: &Path) -> anyhow::Result<String> {
-    let into = folder.display().to_string();
-    let package = [
-        "package",
-        chart,
-        "--version",
-        version,
-        "--app-version",
-        version,
-        "--destination",
-        &into,
-    ];
-    helm.quiet(&package)?;
-    let name = Path::new(chart).file_name().context("a chart has a name")?.display();
-    Ok(format!("{into}/{name}-{version}.tgz"))
 }
 
 /// Base64 of "CA".
@@ -230,17 +272,27 @@ fn trust_admission(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
     kubectl.run(console, None, &patch).map(drop)
 }
 
-/// UIDs of what nobody may lose: a cluster, its definition, the stamp keys.
+/// What nobody may lose: a cluster, its definition and the stamp keys; then what `cluster.create` adds.
+const KEPT: [(&str, &str, &str); 6] = [
+    ("confman-demo", "confmancluster", "demo"),
+    ("", "customresourcedefinition", "confmanclusters.confman.io"),
+    (SYSTEM, "secret", "confman-stamp-keys"),
+    ("confman", "confmancluster", "confman"),
+    ("confman", "rolebinding", "confman-cluster-host"),
+    ("", "namespace", "confman"),
+];
+
 fn kept(kubectl: &Kubectl) -> anyhow::Result<Vec<Value>> {
-    let objects = [
-        ("confman-demo", "confmancluster", "demo"),
-        ("", "customresourcedefinition", "confmanclusters.confman.io"),
-        (SYSTEM, "secret", "confman-stamp-keys"),
-    ];
-    let uid = |(namespace, kind, name): (&str, &str, &str)| {
+    uids(kubectl, &KEPT)
+}
+
+/// Fails if one of the objects is gone or terminating.
+fn uids(kubectl: &Kubectl, objects: &[(&str, &str, &str)]) -> anyhow::Result<Vec<Value>> {
+    let uid = |(namespace, kind, name): &(&str, &str, &str)| {
         let object = kubectl.get(namespace, kind, name)?;
+        let object = object.filter(|object| object["metadata"]["deletionTimestamp"].is_null());
         let object = object.with_context(|| format!("{kind} {name} is gone"))?;
         Ok(object["metadata"]["uid"].clone())
     };
-    objects.into_iter().map(uid).collect()
+    objects.iter().map(uid).collect()
 }
