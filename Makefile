@@ -184,7 +184,19 @@ install-plugin: build ## Install `kubectl confman` with its completion for this 
 
 .PHONY: krew
 krew: build ## Pack the plugin for this machine as krew installs it
-	@operator/plugin/pack
+	@e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/krew" krew
+
+.PHONY: dist
+dist: ## Write binary archives, charts, install.yaml, the krew manifest and checksums to target/dist (DOWNLOAD_URL= PROFILE=release|debug)
+	@e2e/scripts/prepare node
+	@$(STEP) "build" $(if $(filter debug,$(PROFILE)),cargo build,e2e/scripts/release build --release) --workspace --locked \
+	--bin confman-node --bin confman-operator --bin kubectl-confman
+	@$(STEP) "packages" e2e/scripts/dist "$(CARGO_TARGET_DIR)/$(if $(filter debug,$(PROFILE)),debug,release)" target/dist
+
+.PHONY: test-install
+test-install: build ## Install from archives, Cargo, Helm 3 and Helm 4, and publish a value (METHODS="archives cargo helm3 helm4-wait"; Helm needs root)
+	@$(STEP) "packages" e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/dist"
+	@$(STEP) "installations" e2e/scripts/test-install "$(BINARIES)/dist" $(METHODS)
 
 .PHONY: screens
 screens: build ## Record the screens of docs/reference/kubectl-confman.md anew

@@ -1,4 +1,4 @@
-# For krew (https://krew.sigs.k8s.io). Each checksum is written when its archive is packed: `make krew` does it for this machine.
+# For krew (https://krew.sigs.k8s.io). `make dist` and `make krew` replace the platforms by this machine's, with its checksum.
 apiVersion: krew.googlecontainertools.github.com/v1alpha2
 kind: Plugin
 metadata:
