@@ -109,7 +109,7 @@ fn paths<'a>(mut tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
                 tokens = &tokens[source::item_length(tokens)..];
             }
             ["crate" | "super", "::", ..] => {
-                found.extend(expand(&mut tokens, Vec::new()).into_iter().map(|(path, _)| path))
+                found.extend(expand(&mut tokens, Vec::new()).into_iter().map(|(path, _)| path));
             }
             [_, rest @ ..] => tokens = rest,
         }

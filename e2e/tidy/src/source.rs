@@ -79,7 +79,7 @@ pub(crate) fn item_length(tokens: &[&str]) -> usize {
     for (at, token) in tokens.iter().enumerate() {
         match (*token, depth) {
             ("fn" | "impl" | "struct" | "enum" | "trait" | "type" | "const" | "static" | "let", 0) => {
-                has_generics = true
+                has_generics = true;
             }
             ("}", 1) | (";", 0) => return at + 1,
             (",", 0) if !has_generics => return at + 1,
