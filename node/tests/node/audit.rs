@@ -6,10 +6,10 @@ use std::process::{Command, Stdio};
 use confman_core::access::Role;
 use confman_core::principal::Principal;
 use confman_node::audit::{Anchor, Finding, Verified, verify};
+use confman_testing::alter::{edits, moves, rechained};
 use reqwest::Method;
 use serde_json::Value;
 
-use crate::alter::{edits, moves, rechained};
 use crate::cluster::{Cluster, Settings};
 use crate::http::{Answer, Call, get};
 use crate::process::PROGRAM;

@@ -1,8 +1,6 @@
 //! Nodes as real processes over real sockets: bootstrap, workflow, failover, catching up, trust, routes, bad input, what
 //! can be observed.
 
-#[path = "../../../e2e/audit-verifier/tests/audit/alter.rs"]
-mod alter;
 mod audit;
 mod bad_input;
 mod bootstrap;

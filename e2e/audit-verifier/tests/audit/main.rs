@@ -1,6 +1,5 @@
 //! What a cluster exports after any history convinces the second verifier; what was altered, or breaks a rule, does not.
 
-mod alter;
 mod workflows;
 
 use confman_api::audit::{AuditBegin, AuditEnd, AuditLine};
@@ -10,11 +9,11 @@ use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::digest::Digest;
 use confman_core::ids::NamespacePath;
 use confman_testing::acts::any_history;
+use confman_testing::alter::{Altered, edits, moves, rechained, with_its_hash};
 use confman_testing::builders::{UNREVIEWED, cluster_id, governance, path, seconds, spec, workflow};
 use confman_testing::world::World;
+use confman_testing::{acts, history};
 use proptest::prelude::*;
-
-use crate::alter::{Altered, edits, moves, rechained, with_its_hash};
 
 /// The export of `world` with the events that `is_shown`.
 fn export(world: &World, is_shown: impl Fn(&AuditEvent) -> bool) -> Vec<String> {

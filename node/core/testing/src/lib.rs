@@ -7,6 +7,7 @@
 )]
 
 pub mod acts;
+pub mod alter;
 pub mod builders;
 pub mod calls;
 pub mod history;

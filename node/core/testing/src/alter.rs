@@ -4,9 +4,9 @@ use confman_core::digest::Digest;
 use serde_json::Value;
 
 /// An altered export and what was done to it.
-pub(crate) struct Altered {
-    pub(crate) what: String,
-    pub(crate) lines: Vec<String>,
+pub struct Altered {
+    pub what: String,
+    pub lines: Vec<String>,
 }
 
 fn parse(line: &str) -> Value {
@@ -18,7 +18,7 @@ fn is_event(line: &str) -> bool {
 }
 
 /// `event` with the hash that its content has.
-pub(crate) fn with_its_hash(mut event: Value) -> Value {
+pub fn with_its_hash(mut event: Value) -> Value {
     let members = event.as_object_mut().expect("an event is an object");
     members.remove("hash");
     let hash = Digest::of_canonical(&event).to_string();
@@ -27,7 +27,7 @@ pub(crate) fn with_its_hash(mut event: Value) -> Value {
 }
 
 /// The lines with hashes made anew from the first on, as someone would who can write the whole export.
-pub(crate) fn rechained(lines: &[String]) -> Vec<String> {
+pub fn rechained(lines: &[String]) -> Vec<String> {
     let mut previous = Digest::ZERO.to_string();
     let mut count = 0;
     let relink = |line: &String| {
@@ -95,7 +95,7 @@ fn variants(value: &Value, at: &str) -> Vec<(String, Value)> {
 }
 
 /// Events with one field altered, and the same with a hash that holds again.
-pub(crate) fn edits(lines: &[String]) -> Vec<Altered> {
+pub fn edits(lines: &[String]) -> Vec<Altered> {
     let mut found = Vec::new();
     for (at, line) in lines.iter().enumerate().skip(1) {
         let replaced = |what: String, line: &Value| {
@@ -118,7 +118,7 @@ pub(crate) fn edits(lines: &[String]) -> Vec<Altered> {
 }
 
 /// Lines dropped, doubled, swapped and put elsewhere.
-pub(crate) fn moves(lines: &[String]) -> Vec<Altered> {
+pub fn moves(lines: &[String]) -> Vec<Altered> {
     let mut found = Vec::new();
     for at in 1..lines.len() {
         let number = at + 1;
