@@ -1042,7 +1042,7 @@ spec:
                     type: array
                 type: object
               image:
-                description: Image of `confman-node`.
+                description: Image of `confman-node`. Defaults to the operator's node image when the cluster is created; omitting it later keeps `status.image`.
                 maxLength: 512
                 minLength: 1
                 type: string
@@ -2170,7 +2170,6 @@ spec:
                       rule: self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())
                 type: object
             required:
-            - image
             - rootAdmins
             type: object
           status:
@@ -2265,6 +2264,10 @@ spec:
               governanceStamp:
                 description: Digest of the governance stamp in force; the next one follows it.
                 maxLength: 71
+                nullable: true
+                type: string
+              image:
+                description: Node image in use. It stays in effect while `spec.image` is omitted, also across operator upgrades.
                 nullable: true
                 type: string
               leader:

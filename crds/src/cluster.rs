@@ -59,7 +59,8 @@ pub struct ConfmanClusterSpec {
         {"rule": "self in [1, 3, 5, 7]", "message": "replicas must be 1, 3, 5 or 7: an even number tolerates no more failures"}
     ]))]
     pub replicas: i32,
-    /// Image of `confman-node`.
+    /// Image of `confman-node`. Defaults to the operator's node image when the cluster is created; omitting it later keeps `status.image`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(min = 1, max = 512))]
     pub image: String,
     /// Secrets with the credentials of the image's registry, as in a pod: at most 16.
@@ -254,6 +255,9 @@ pub struct ConfmanClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub cluster_id: Option<String>,
+    /// Node image in use. It stays in effect while `spec.image` is omitted, also across operator upgrades.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
     /// Pod that leads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,

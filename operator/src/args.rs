@@ -4,7 +4,11 @@ use std::io::Write as _;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use clap::builder::NonEmptyStringValueParser;
 use clap::{Parser, Subcommand};
+
+/// The node image of the same version as this operator.
+pub const DEFAULT_NODE_IMAGE: &str = concat!("localhost/confman-node:", env!("CARGO_PKG_VERSION"));
 
 /// The Kubernetes operator of Confman.
 #[derive(Debug, Parser)]
@@ -13,6 +17,10 @@ pub struct Args {
     /// What to do.
     #[command(subcommand)]
     pub command: Command,
+    /// Node image for new clusters that omit `spec.image`. Existing clusters keep their image.
+    #[arg(long, global = true, env = "CONFMAN_NODE_IMAGE", default_value = DEFAULT_NODE_IMAGE,
+        value_parser = NonEmptyStringValueParser::new())]
+    pub node_image: String,
 }
 
 /// What the program can do.
@@ -57,6 +65,22 @@ pub struct RunArgs {
     /// Nodes that run elsewhere than in their pods, as `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…` in ordinal order.
     #[arg(long, env = "CONFMAN_NODES", hide = true, value_parser = crate::courier::parse_elsewhere)]
     pub nodes: Vec<crate::courier::Elsewhere>,
+}
+
+/// Configuration of the controllers: the options of `run`, and the global ones.
+#[derive(Clone, Debug)]
+pub struct RunConfig {
+    /// Options of `run`.
+    pub args: RunArgs,
+    /// Node image for new clusters that omit `spec.image`.
+    pub node_image: String,
+}
+
+impl From<RunArgs> for RunConfig {
+    fn from(args: RunArgs) -> Self {
+        let node_image = DEFAULT_NODE_IMAGE.to_owned();
+        Self { args, node_image }
+    }
 }
 
 /// Options of `admission`.

@@ -8,6 +8,7 @@ mod change;
 mod children;
 mod execute;
 pub mod governance;
+mod image;
 mod leaves;
 mod named;
 pub mod names;

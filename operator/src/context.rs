@@ -16,7 +16,7 @@ use tokio::sync::OnceCell;
 
 use crate::allowance::Allowance;
 use crate::answers::Answers;
-use crate::args::RunArgs;
+use crate::args::{DEFAULT_NODE_IMAGE, RunArgs};
 use crate::backoff::{Backoffs, QUIET_FAILURES};
 use crate::confman_cluster::applied::Applied;
 use crate::confman_cluster::silence::Silences;
@@ -49,6 +49,8 @@ pub struct Context {
     pub namespace: String,
     /// The only Kubernetes namespace to look after, if it is only one.
     pub watched: Option<String>,
+    /// Node image for new clusters that omit `spec.image`.
+    pub node_image: String,
     /// What the controllers have seen.
     pub known: Known,
     /// Connections to clusters.
@@ -217,6 +219,7 @@ impl Context {
             client,
             namespace: args.namespace.clone(),
             watched: args.watch_namespace.clone(),
+            node_image: DEFAULT_NODE_IMAGE.to_owned(),
             backoffs: Backoffs::default(),
             looks: Looks::default(),
             answers: Answers::default(),

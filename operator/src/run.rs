@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-use crate::args::RunArgs;
+use crate::args::RunConfig;
 use crate::context::{Context, calling_client};
 use crate::follow::Bells;
 use crate::known::Known;
@@ -39,7 +39,7 @@ pub fn stop_on_signal() -> anyhow::Result<CancellationToken> {
 }
 
 /// Runs the operator until it is told to stop.
-pub async fn run(args: RunArgs) -> anyhow::Result<()> {
+pub async fn run(args: impl Into<RunConfig>) -> anyhow::Result<()> {
     let stop = stop_on_signal()?;
     let config = Config::infer().await.context("find the Kubernetes API server")?;
     operate(config, args, stop).await
@@ -54,7 +54,8 @@ enum Turn {
 }
 
 /// Runs the operator against the API server of `config` until `stop`.
-pub async fn operate(config: Config, args: RunArgs, stop: CancellationToken) -> anyhow::Result<()> {
+pub async fn operate(config: Config, args: impl Into<RunConfig>, stop: CancellationToken) -> anyhow::Result<()> {
+    let args = args.into();
     // Nothing is remembered of the last turn, as if the process began anew. If it did, Kubernetes would let it wait longer each
     // time, up to five minutes, and after a slow API server nobody would lead.
     while let Turn::Lost = take_turn(&config, &args, &stop).await? {
@@ -66,10 +67,12 @@ pub async fn operate(config: Config, args: RunArgs, stop: CancellationToken) -> 
     Ok(())
 }
 
-async fn take_turn(config: &Config, args: &RunArgs, stop: &CancellationToken) -> anyhow::Result<Turn> {
+async fn take_turn(config: &Config, run: &RunConfig, stop: &CancellationToken) -> anyhow::Result<Turn> {
+    let RunConfig { args, node_image } = run;
     let calls = calling_client(config).context("make a client for calls")?;
     let watching = watches::client(config).context("make a client for watches")?;
-    let context = Context::new(calls.clone(), args)?;
+    let mut context = Context::new(calls.clone(), args)?;
+    context.node_image.clone_from(node_image);
     let listener = TcpListener::bind(args.observe_address)
         .await
         .with_context(|| format!("listen on {}", args.observe_address))?;

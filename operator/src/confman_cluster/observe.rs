@@ -18,6 +18,7 @@ use super::change::members::{self, is_available};
 use super::change::pods::{self, PodSeen};
 use super::change::volumes::{self, ClaimSeen};
 use super::children::{self, Surroundings, children};
+use super::image;
 use super::leaves;
 use super::named::{self, Missing};
 use super::names::{self, Names};
@@ -57,7 +58,7 @@ pub(super) enum Kept {
 /// Everything that a plan is made from.
 #[derive(Clone, Debug)]
 pub(super) struct Observed {
-    /// The object.
+    /// The object, with `spec.image` resolved.
     pub cluster: ConfmanCluster,
     /// Id of the cluster in its log.
     pub id: String,
@@ -160,7 +161,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         leaves::of(kept(secret, signer, &first), secret, &wanted)
     };
     let mut observed = Observed {
-        cluster: cluster.clone(),
+        cluster: image::resolve(cluster, stateful_set.as_ref(), &context.node_image),
         recovery: signer.and_then(recovery::of),
         authority: kept(signer, None, &first),
         nodes_certificate: leaves(nodes.as_ref(), &addresses, &tls::managed_hosts(cluster)),

@@ -10,6 +10,7 @@ use super::backup;
 use super::change::members::{best_informed, is_available};
 use super::execute::Done;
 use super::governance::{DIFFERS, Governed, PENDING};
+use super::image;
 use super::names::Names;
 use super::observe::Observed;
 use super::obstacles;
@@ -79,6 +80,7 @@ pub(super) fn status(
         } else {
             old.cluster_id
         },
+        image: image::in_use(&observed.cluster, observed.stateful_set.as_ref()),
         leader: leader.and_then(|id| pod_of(observed, id)),
         term: term(&observed.answers).and_then(|term| i64::try_from(term).ok()),
         members: members(observed, &old.members),

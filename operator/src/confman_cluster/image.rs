@@ -1,0 +1,104 @@
+//! The node image of a cluster that omits `spec.image`.
+//!
+//! The default applies once, and `status.image` pins it. The spec is never mutated, so Argo CD and Flux see no drift and creating
+//! a cluster does not depend on the admission webhook.
+
+use confman_crds::ConfmanCluster;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use kube::ResourceExt as _;
+
+use super::settings::{self, SETTINGS};
+
+/// `cluster` with `spec.image` set: its own, else the one in use, else `default`.
+pub(super) fn resolve(cluster: &ConfmanCluster, set: Option<&StatefulSet>, default: &str) -> ConfmanCluster {
+    let mut resolved = cluster.clone();
+    if resolved.spec.image.is_empty() {
+        // The status comes first: a mutating webhook may have rewritten the registry in the pod template.
+        let image = recorded(cluster).or_else(|| deployed(cluster, set?));
+        resolved.spec.image = image.unwrap_or_else(|| default.to_owned());
+    }
+    resolved
+}
+
+/// Value of `status.image` for a `resolved` cluster. It changes only once the StatefulSet has the new image.
+pub(super) fn in_use(resolved: &ConfmanCluster, set: Option<&StatefulSet>) -> Option<String> {
+    let template = set.and_then(|set| set.spec.as_ref()?.template.metadata.as_ref());
+    let applied = template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS));
+    if applied == Some(&settings::digest(&resolved.spec)) {
+        return Some(resolved.spec.image.clone());
+    }
+    recorded(resolved)
+}
+
+fn recorded(cluster: &ConfmanCluster) -> Option<String> {
+    cluster.status.as_ref()?.image.clone()
+}
+
+/// Image in the pod template, if the StatefulSet belongs to `cluster`.
+fn deployed(cluster: &ConfmanCluster, set: &StatefulSet) -> Option<String> {
+    let uid = cluster.uid()?;
+    set.owner_references().iter().find(|owner| owner.uid == uid)?;
+    let pod = set.spec.as_ref()?.template.spec.as_ref()?;
+    pod.containers.first()?.image.clone()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn cluster(spec: Option<&str>, status: Option<&str>) -> ConfmanCluster {
+        let mut object = json!({"metadata": {"name": "demo", "uid": "own"}, "spec": {"rootAdmins": ["user:ada"]},
+            "status": {"image": status}});
+        if let Some(image) = spec {
+            object["spec"]["image"] = json!(image);
+        }
+        serde_json::from_value(object).expect("a cluster")
+    }
+
+    /// The StatefulSet that the cluster with the UID `owner` gets for `image`.
+    fn stateful_set(image: &str, owner: &str) -> StatefulSet {
+        let digest = settings::digest(&cluster(Some(image), None).spec);
+        let owner =
+            json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "name": "demo", "uid": owner});
+        let set = json!({"metadata": {"ownerReferences": [owner]}, "spec": {"selector": {}, "template": {
+            "metadata": {"annotations": {SETTINGS: digest}}, "spec": {"containers": [{"name": "node", "image": image}]}}}});
+        serde_json::from_value(set).expect("a StatefulSet")
+    }
+
+    #[test]
+    fn the_default_applies_only_to_a_cluster_that_has_no_image_yet() {
+        let (own, foreign) = (stateful_set("deployed", "own"), stateful_set("foreign", "other"));
+        for (case, spec, status, set, expected) in [
+            ("new", None, None, None, "default"),
+            ("name taken", None, None, Some(&foreign), "default"),
+            ("explicit", Some("spec"), Some("status"), Some(&own), "spec"),
+            ("template rewritten", None, Some("status"), Some(&own), "status"),
+            ("StatefulSet recreated", None, Some("status"), None, "status"),
+            ("not recorded yet", None, None, Some(&own), "deployed"),
+        ] {
+            let resolved = resolve(&cluster(spec, status), set, "default");
+            assert_eq!(resolved.spec.image, expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn an_operator_upgrade_or_an_omitted_image_outdates_no_pod() {
+        let (set, explicit) = (stateful_set("node:1", "own"), cluster(Some("node:1"), None));
+        let created = resolve(&cluster(None, None), None, "node:1");
+        let status = in_use(&created, Some(&set));
+        assert_eq!(status.as_deref(), Some("node:1"));
+        let upgraded = resolve(&cluster(None, status.as_deref()), Some(&set), "node:2");
+        assert_eq!(settings::digest(&upgraded.spec), settings::digest(&explicit.spec));
+    }
+
+    #[test]
+    fn the_status_follows_the_spec_once_it_is_applied() {
+        let changed = cluster(Some("node:2"), Some("node:1"));
+        let status = |image| in_use(&changed, Some(&stateful_set(image, "own")));
+        assert_eq!(status("node:1").as_deref(), Some("node:1"));
+        assert_eq!(status("node:2").as_deref(), Some("node:2"));
+        assert_eq!(in_use(&changed, None).as_deref(), Some("node:1"));
+    }
+}
