@@ -1,6 +1,7 @@
 //! The admission service: stamps who asked for what, and signs it. It decides nothing that the state machine would not
 //! decide again; what it refuses, it refuses early and in words.
 
+pub mod args;
 mod certificate;
 mod clock;
 mod config_namespace;
@@ -13,6 +14,7 @@ mod review;
 mod ring;
 mod server;
 mod signer;
+mod state;
 mod webhook_configuration;
 
 use std::net::SocketAddr;
@@ -24,7 +26,7 @@ use kube::Client;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::args::AdmissionArgs;
+use self::args::AdmissionArgs;
 use crate::observe_port;
 
 pub use certificate::ServingCertificate;
@@ -33,22 +35,12 @@ pub use metrics::Metrics;
 pub use review::{Answer, Denied, Review, UserInfo};
 pub use server::serve;
 pub use signer::Signer;
+pub use state::Admission;
 
 /// How often the stamp keys are compared with what they should be.
 const RENEW_KEYS: Duration = Duration::from_mins(10);
 /// How often certificate and webhook configuration are: while the API server does not trust us, nobody can ask or review.
 const LOOK_AGAIN: Duration = Duration::from_secs(10);
-
-/// What every review works with.
-#[derive(Clone)]
-pub struct Admission {
-    /// Signs what people ask for.
-    pub signer: Arc<Signer>,
-    /// Reads the objects that a review refers to.
-    pub lookup: Lookup,
-    /// Counts them.
-    pub metrics: Metrics,
-}
 
 /// Where the service listens.
 pub struct Listeners {
@@ -61,7 +53,7 @@ pub struct Listeners {
 /// Runs the service until it is told to stop.
 pub async fn run(args: AdmissionArgs) -> anyhow::Result<()> {
     let client = Client::try_default().await.context("find the Kubernetes API server")?;
-    let stop = crate::run::stop_on_signal()?;
+    let stop = crate::signal::stop_on_signal()?;
     let listen = async |address: SocketAddr| {
         let bound = TcpListener::bind(address).await;
         bound.with_context(|| format!("listen on {address}"))

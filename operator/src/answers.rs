@@ -8,10 +8,10 @@ use confman_api::internal::Decision;
 use confman_crds::{RefusedReview, Review};
 use serde_json::json;
 
-use crate::context::cut;
-use crate::reach::Verdict;
+use crate::printable::cut;
 use crate::remembered::Remembered;
 use crate::translate;
+use crate::verdict::Verdict;
 
 /// Shorter than the time after which anything is looked at again.
 const HOLDS: Duration = Duration::from_mins(1);

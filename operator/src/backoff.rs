@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::context::Error;
+use crate::error::Error;
 use crate::remembered::{Forget as _, Remembered};
 
 const FIRST: Duration = Duration::from_secs(1);

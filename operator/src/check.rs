@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::context::with_causes;
+use crate::error::with_causes;
 use crate::{lease, stamp_keys};
 
 /// An operator that has just ended is replaced within 15 s, and a Service may answer a moment later than its pods do.

@@ -2,7 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
-use crate::context::cut;
+use crate::printable::cut;
 
 /// Longest message that is written; Kubernetes takes 32 KiB.
 const MAX_MESSAGE_BYTES: usize = 4096;

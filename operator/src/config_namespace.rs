@@ -2,6 +2,7 @@
 
 mod execute;
 mod mirror;
+mod model;
 mod observe;
 mod plan;
 mod projection;
@@ -20,15 +21,13 @@ use kube::runtime::reflector::ObjectRef;
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
+use self::mirror::Mirror;
+use self::model::{Done, Known, Plan, is_settled};
 use crate::confman_cluster::names::Names;
-use crate::context::{Context, Error, Happened, with_causes};
+use crate::context::{Context, Happened};
+use crate::error::{Error, with_causes};
 use crate::metrics::Kind;
 use crate::watches;
-
-use self::execute::Done;
-use self::mirror::Mirror;
-use self::observe::Known;
-use self::plan::Plan;
 
 const CONCURRENCY: u16 = 8;
 /// Everything is looked at again after this, in case something changed elsewhere.
@@ -79,15 +78,6 @@ pub async fn control(
 /// Identity of the cluster that the namespace is declared in.
 fn declared_in(object: &ConfigNamespace) -> Option<&str> {
     object.status.as_ref()?.cluster_id.as_deref()
-}
-
-/// Ready, about the present spec.
-fn is_settled(object: &ConfigNamespace) -> bool {
-    let Some(status) = &object.status else {
-        return false;
-    };
-    let ready = crate::conditions::is_true(&status.conditions, "Ready");
-    ready && status.observed_generation == object.metadata.generation
 }
 
 async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {

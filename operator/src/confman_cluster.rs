@@ -4,23 +4,17 @@ pub mod applied;
 mod backup;
 mod blocked;
 pub mod certificates;
-mod change;
-mod children;
 mod execute;
 pub mod governance;
 mod image;
-mod leaves;
-mod named;
+mod members;
+mod model;
 pub mod names;
 mod observe;
-mod obstacles;
 mod plan;
-mod recovery;
-mod settings;
+mod resources;
 pub mod silence;
 mod status;
-mod tls;
-mod unowned;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,14 +26,13 @@ use kube::runtime::controller::{Action, Config, Controller};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use crate::context::{Context, Error, Happened, with_causes};
+use self::model::Standing;
+use self::plan::recovery;
+use crate::context::{Context, Happened};
+use crate::error::{Error, with_causes};
 use crate::metrics::Kind;
 use crate::watches;
 
-use self::plan::Standing;
-
-/// A node answers from memory.
-const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 const CONCURRENCY: u16 = 4;
 /// Leaders change without an event in Kubernetes.
 const WHILE_SERVING: Duration = Duration::from_secs(5);

@@ -5,8 +5,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use confman_api::causes;
-use confman_api::client::ClientError;
 use k8s_openapi::NamespaceResourceScope;
 use kube::runtime::controller::Error as ControllerError;
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
@@ -16,23 +14,24 @@ use tokio::sync::OnceCell;
 
 use crate::allowance::Allowance;
 use crate::answers::Answers;
-use crate::args::{DEFAULT_NODE_IMAGE, RunArgs};
 use crate::backoff::{Backoffs, QUIET_FAILURES};
 use crate::confman_cluster::applied::Applied;
+use crate::confman_cluster::names::FIELD_MANAGER;
 use crate::confman_cluster::silence::Silences;
-use crate::courier::{CourierError, Couriers};
-use crate::debug::Looks;
+use crate::courier::Couriers;
+use crate::error::{Error, with_causes};
 use crate::guards::Guards;
 use crate::known::Known;
 use crate::metrics::{Kind, Metrics};
+use crate::printable::cut;
 use crate::publish_request::news::News;
 use crate::publish_request::settled::Settled;
 use crate::publish_request::turns::Turns;
+use crate::reconciles::Looks;
 use crate::remembered::Forget;
+use crate::run_args::{DEFAULT_NODE_IMAGE, RunArgs};
 use crate::service_accounts::TokenIssuers;
 
-/// Owner of every field that the operator writes.
-pub const FIELD_MANAGER: &str = "confman-operator";
 /// API group of `SecurityContextConstraints`, which give each Kubernetes namespace ids of its own.
 const OPENSHIFT_SECURITY: &str = "security.openshift.io";
 /// No call to the API server may take longer.
@@ -82,108 +81,6 @@ pub struct Context {
     chooses_ids: Arc<OnceCell<bool>>,
     recorder: Recorder,
     events: Allowance,
-}
-
-/// Why a step of a reconcile failed; it is tried again after a delay.
-#[derive(Debug, thiserror::Error)]
-pub enum Error {
-    /// The API server.
-    #[error("{doing}")]
-    Kubernetes {
-        /// What was tried.
-        doing: &'static str,
-        /// Why it failed.
-        source: Box<kube::Error>,
-    },
-    /// A node.
-    #[error("{doing}")]
-    Node {
-        /// What was tried.
-        doing: &'static str,
-        /// Why it failed.
-        source: Box<ClientError>,
-    },
-    /// There is no way to reach the nodes.
-    #[error("reach the nodes")]
-    Courier(#[from] CourierError),
-    /// A certificate.
-    #[error("make certificates")]
-    Certificate(#[from] crate::confman_cluster::certificates::CertificateError),
-    /// A Secret of ours does not hold what it should.
-    #[error("Secret {name} is damaged: {detail}")]
-    DamagedSecret {
-        /// Its name.
-        name: String,
-        /// What is wrong.
-        detail: String,
-    },
-    /// No randomness.
-    #[error("the system gives no randomness")]
-    Randomness,
-    /// An object without what every stored object has.
-    #[error("the object has no {0}")]
-    Incomplete(&'static str),
-}
-
-impl Error {
-    /// The API server failed while `doing`.
-    pub fn kubernetes(doing: &'static str) -> impl FnOnce(kube::Error) -> Self {
-        move |source| Self::Kubernetes {
-            doing,
-            source: Box::new(source),
-        }
-    }
-
-    /// Whether it says nothing about the object, but of the API server at the moment.
-    pub fn is_outage(&self) -> bool {
-        match self {
-            Self::Kubernetes { doing: _, source } | Self::Courier(CourierError::Read(source)) => is_outage(source),
-            Self::Courier(CourierError::Missing(_) | CourierError::Build(_))
-            | Self::Node { .. }
-            | Self::Certificate(_)
-            | Self::DamagedSecret { .. }
-            | Self::Randomness
-            | Self::Incomplete(_) => false,
-        }
-    }
-
-    /// A node failed while `doing`.
-    pub fn node(doing: &'static str) -> impl FnOnce(ClientError) -> Self {
-        move |source| Self::Node {
-            doing,
-            source: Box::new(source),
-        }
-    }
-}
-
-/// Whether the API server could not be reached or had no time, or somebody else was quicker: asking again brings another answer.
-pub fn is_outage(error: &kube::Error) -> bool {
-    if let kube::Error::Api(answer) = error {
-        matches!(answer.code, 409 | 429 | 500..)
-    } else {
-        !matches!(error, kube::Error::SerdeError(_))
-    }
-}
-
-/// An error with its causes, as one line; of an answer of the API server only what it said.
-pub fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {
-    let text = causes::with_causes(error);
-    let mut causes = std::iter::successors(Some(error), |error| error.source());
-    match causes.find_map(answer_of_kubernetes) {
-        // The error's own text says it twice, and how it is represented.
-        Some((error, said)) => text.replace(&error.to_string(), said),
-        None => text,
-    }
-}
-
-/// An answer of the API server among errors, and what it says.
-fn answer_of_kubernetes<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<(&'a kube::Error, &'a str)> {
-    let boxed = error.downcast_ref::<Box<kube::Error>>().map(AsRef::as_ref);
-    let error = error.downcast_ref().or(boxed)?;
-    let kube::Error::Api(answer) = error else {
-        return None;
-    };
-    Some((error, answer.message.as_str())).filter(|(_, said)| !said.is_empty())
 }
 
 /// A client for calls: each has a timeout, and what fails is tried again by the controllers, visibly.
@@ -356,11 +253,6 @@ pub const PROJECTOR: &str = "confman-projector";
 /// `ClusterRole` for where the Secrets of webhooks are.
 pub const SECRET_READER: &str = "confman-secret-reader";
 
-/// Whether RBAC said no.
-pub fn is_forbidden(error: &kube::Error) -> bool {
-    matches!(error, kube::Error::Api(answer) if answer.code == 403)
-}
-
 /// How to let the operator of `operator_namespace` work in the Kubernetes namespace `namespace`, as `role` says.
 pub fn let_in(namespace: &str, operator_namespace: &str, role: &str) -> String {
     let command = how_to_bind(namespace, operator_namespace, role);
@@ -386,11 +278,6 @@ pub struct Happened {
     pub action: String,
     /// A sentence.
     pub note: String,
-}
-
-/// The first `limit` bytes of `text`, at a character.
-pub fn cut(text: &str, limit: usize) -> String {
-    text[..text.floor_char_boundary(limit)].to_owned()
 }
 
 /// A context that is shared.

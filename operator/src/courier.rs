@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_api::client::{BuildError, CourierClient, CourierOptions};
+use confman_api::client::{CourierClient, CourierOptions};
 use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client, ResourceExt as _};
 
 use crate::confman_cluster::names::Names;
+use crate::error::CourierError;
 use crate::remembered::Remembered;
 
 /// Port of the courier.
@@ -24,20 +25,6 @@ pub const CA: &str = "ca.crt";
 pub const CERTIFICATE: &str = "tls.crt";
 /// Entry of a Secret with certificates: the key.
 pub const KEY: &str = "tls.key";
-
-/// Why there is no courier for a cluster.
-#[derive(Debug, thiserror::Error)]
-pub enum CourierError {
-    /// The Secret cannot be read.
-    #[error("read the courier's Secret")]
-    Read(#[source] Box<kube::Error>),
-    /// The Secret does not exist (yet), or lacks an entry.
-    #[error("Secret {0} with the courier's certificate is missing or incomplete")]
-    Missing(String),
-    /// The Secret holds something else.
-    #[error("the courier's Secret cannot be used")]
-    Build(#[from] BuildError),
-}
 
 /// Nodes of one cluster that run elsewhere than in their pods.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,7 +5,8 @@ use kube::api::{DeleteParams, Preconditions};
 use kube::{Api, ResourceExt as _};
 
 use crate::confman_cluster::names::Names;
-use crate::context::{Context, Error};
+use crate::context::Context;
+use crate::error::Error;
 use crate::seen::SeenRequest;
 
 /// Most objects that are removed at once: the next look comes soon, and the API server has other work.

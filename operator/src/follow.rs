@@ -3,49 +3,29 @@
 
 mod changes;
 mod cluster;
+pub mod triggers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use confman_crds::ConfigNamespace;
 use futures::StreamExt as _;
-use futures::channel::mpsc::UnboundedSender;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::core::PartialObjectMeta;
-use kube::runtime::reflector::ObjectRef;
 use kube::runtime::{WatchStreamExt as _, watcher};
 use kube::{Api, Client, ResourceExt as _};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use self::cluster::FollowedCluster;
+use self::triggers::Bells;
 use crate::confman_cluster::names::Names;
 use crate::context::Shared;
 use crate::known::Known;
-use crate::seen::SeenRequest;
 use crate::watches;
-
-use self::cluster::FollowedCluster;
 
 /// How often it is compared what to follow with what is followed. Nothing is called for that.
 const COMPARE: Duration = Duration::from_secs(1);
-
-/// Where to ring for an object that is to be looked at.
-#[derive(Clone)]
-pub struct Bells {
-    /// For namespaces.
-    pub namespaces: UnboundedSender<ObjectRef<ConfigNamespace>>,
-    /// For requests.
-    pub requests: UnboundedSender<ObjectRef<SeenRequest>>,
-}
-
-impl Bells {
-    /// Rings for `objects`. A controller that is gone needs no waking.
-    fn for_namespaces(&self, objects: &[std::sync::Arc<ConfigNamespace>]) {
-        for object in objects {
-            let _ = self.namespaces.unbounded_send(ObjectRef::from_obj(object.as_ref()));
-        }
-    }
-}
 
 /// Something that one task follows.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,36 +3,15 @@
 
 use confman_api::client::CourierClient;
 use confman_api::internal::{Decision, ReviewOf, ReviewRequest};
-use confman_api::loosening::Loosening;
 use confman_api::principal::Principal;
 use confman_api::projection::PendingGovernance;
-use confman_crds::{GOVERNANCE_STAMP, PendingGovernance as Shown, RefusedReview, Review, STAMP_AGAIN};
+use confman_crds::{GOVERNANCE_STAMP, RefusedReview, Review, STAMP_AGAIN};
 use kube::{Resource, ResourceExt as _};
 
 use crate::answers::{Answers, objections_first, refused, whether_it_counts};
-use crate::context::{Error, cut};
-use crate::reach::{Verdict, verdict};
+use crate::error::Error;
 use crate::translate;
-
-/// Most bytes of what gets looser that a status has room for.
-const LOOSENS_MAX: usize = 1024;
-
-/// Whether a status names only a part of what gets looser.
-pub fn is_cut(pending: &Shown) -> bool {
-    // A character that does not fit as a whole is left out.
-    pending.loosens.ends_with(Loosening::MORE) || pending.loosens.len() > LOOSENS_MAX - char::MAX.len_utf8()
-}
-
-/// What waits, as a status shows it.
-pub fn shown(pending: &PendingGovernance) -> Shown {
-    Shown {
-        request_id: pending.request_id.to_string(),
-        digest: pending.digest.to_string(),
-        requested_by: pending.requested_by.clone(),
-        loosens: cut(&pending.loosens, LOOSENS_MAX),
-        approved_by: pending.approved_by.iter().map(ToString::to_string).collect(),
-    }
-}
+use crate::verdict::{Verdict, verdict};
 
 /// What somebody with the right to govern does to have an object stamped anew.
 pub fn how_to_stamp_again<K: Resource<DynamicType = ()>>(object: &K) -> String {

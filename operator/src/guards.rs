@@ -1,21 +1,13 @@
-//! Watches what guards our kinds in the API server: the policies, their bindings, the webhook, and the rules in the definitions of what
+//! What guards our kinds in the API server: the policies, their bindings, the webhook, and the rules in the definitions of what
 //! people write. While one of them is missing or is not as it was installed, nothing that people write is relayed to the clusters.
 
-mod compare;
-mod rules;
-
 use std::sync::{Arc, PoisonError, RwLock};
-use std::time::Duration;
 
-use kube::api::{ApiResource, DynamicObject};
+use kube::ResourceExt as _;
+use kube::api::DynamicObject;
 use kube::core::GroupVersionKind;
-use kube::{Api, Client, ResourceExt as _};
 use serde::Deserialize as _;
 use serde_json::Value;
-use tokio_util::sync::CancellationToken;
-
-use crate::context::with_causes;
-use crate::metrics::Metrics;
 
 /// What is installed, the guards among it.
 const MANIFEST: &str = include_str!("../../manifests/install.yaml");
@@ -25,27 +17,25 @@ const GROUP: &str = "admissionregistration.k8s.io";
 const DEFINITIONS: [&str; 2] = ["confignamespaces.confman.io", "publishrequests.confman.io"];
 /// Kubernetes namespace that the manifest is written for.
 const NAMESPACE: &str = "confman-system";
-/// Time between two looks.
-const LOOK_AGAIN: Duration = Duration::from_secs(10);
 
 /// Reason of a condition: nothing is relayed.
 pub const NOT_ENFORCED: &str = "AdmissionNotEnforced";
 
 /// One object that must be there.
 #[derive(Debug)]
-struct Guard {
-    kind: GroupVersionKind,
-    name: String,
+pub(crate) struct Guard {
+    pub(crate) kind: GroupVersionKind,
+    pub(crate) name: String,
     /// The whole object as it was installed.
-    installed: Value,
+    pub(crate) installed: Value,
 }
 
 /// What is known about the guards. Cheap to clone.
 #[derive(Clone)]
 pub struct Guards {
-    installed: Arc<[Guard]>,
+    pub(crate) installed: Arc<[Guard]>,
     /// What is wrong with each that is not as it should be.
-    wrong: Arc<RwLock<Vec<String>>>,
+    pub(crate) wrong: Arc<RwLock<Vec<String>>>,
 }
 
 impl Guards {
@@ -89,43 +79,6 @@ impl Guards {
             "{wrong}. Nothing that people write is relayed until what was installed is back: docs/operations/installation.md says how"
         ))
     }
-
-    /// Looks again and again until `stop`, and says in the metrics what was seen.
-    pub async fn watch(&self, client: &Client, metrics: &Metrics, stop: CancellationToken) {
-        metrics.guarded(self.wrong().is_none());
-        while stop.run_until_cancelled(tokio::time::sleep(LOOK_AGAIN)).await.is_some() {
-            self.look(client).await;
-            metrics.guarded(self.wrong().is_none());
-        }
-    }
-
-    /// Looks once. What cannot be read for now is taken for what it was.
-    pub async fn look(&self, client: &Client) {
-        let looked = self.installed.iter().map(|guard| guard.look(client));
-        let looked: Result<Vec<_>, _> = futures::future::join_all(looked).await.into_iter().collect();
-        let found: Vec<String> = match looked {
-            Ok(found) => found.into_iter().flatten().collect(),
-            Err(error) => {
-                tracing::warn!(
-                    error = with_causes(&error),
-                    "policies, webhook and definitions cannot be looked at"
-                );
-                return;
-            }
-        };
-        let mut wrong = self.wrong.write().unwrap_or_else(PoisonError::into_inner);
-        if *wrong != found {
-            if found.is_empty() {
-                tracing::info!("policies, webhook and definitions are as installed; requests are relayed");
-            } else {
-                tracing::error!(
-                    ?found,
-                    "policies, webhook or definitions are not as installed; nothing is relayed"
-                );
-            }
-            *wrong = found;
-        }
-    }
 }
 
 impl Guard {
@@ -139,32 +92,8 @@ impl Guard {
         })
     }
 
-    fn is_definition(&self) -> bool {
+    pub(crate) fn is_definition(&self) -> bool {
         DEFINITIONS.contains(&self.name.as_str())
-    }
-
-    /// What is wrong with it, if anything.
-    async fn look(&self, client: &Client) -> kube::Result<Option<String>> {
-        let api = Api::<DynamicObject>::all_with(client.clone(), &ApiResource::from_gvk(&self.kind));
-        let (kind, name) = (&self.kind.kind, &self.name);
-        let found = match api.get_opt(name).await {
-            Ok(Some(found)) => found,
-            Ok(None) => return Ok(Some(format!("{kind} {name} is missing"))),
-            // It may be gone with the right to see it.
-            Err(kube::Error::Api(status)) if status.code == 403 => {
-                return Ok(Some(format!("{kind} {name} cannot be read: {}", status.message)));
-            }
-            Err(error) => return Err(error),
-        };
-        if found.metadata.deletion_timestamp.is_some() {
-            return Ok(Some(format!("{kind} {name} is being deleted")));
-        }
-        if self.is_definition() {
-            let lacks = rules::missing(&self.installed, &found.data);
-            return Ok(lacks.map(|rule| format!("{kind} {name} lacks a rule at {rule}")));
-        }
-        let altered = compare::difference(&self.installed, &found.data);
-        Ok(altered.map(|place| format!("{kind} {name} was altered at {place}")))
     }
 }
 

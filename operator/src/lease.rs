@@ -64,7 +64,7 @@ impl LeaseLock {
                 Ok(true) => return true,
                 Ok(false) => {}
                 Err(error) => {
-                    let error = crate::context::with_causes(&error);
+                    let error = crate::error::with_causes(&error);
                     tracing::warn!(error, "the lease could not be acquired; it is tried again");
                 }
             }
@@ -85,7 +85,7 @@ impl LeaseLock {
                 Ok(Ok(true)) => renewed = began,
                 Ok(Ok(false)) | Err(_) => return,
                 Ok(Err(error)) => {
-                    let error = crate::context::with_causes(&error);
+                    let error = crate::error::with_causes(&error);
                     tracing::warn!(error, "the lease could not be renewed");
                 }
             }

@@ -1,7 +1,8 @@
 //! `confman-operator`: controllers for the three kinds, and the admission service.
 
 use clap::Parser as _;
-use confman_operator::args::{Args, Command, RunConfig};
+use confman_operator::args::{Args, Command};
+use confman_operator::run_args::RunConfig;
 
 fn main() -> anyhow::Result<()> {
     let Args { command, node_image } = Args::parse();

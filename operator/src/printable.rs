@@ -25,6 +25,11 @@ fn is_invisible(letter: char) -> bool {
         | '\u{1d173}'..='\u{1d17a}' | '\u{e0000}'..='\u{e0fff}')
 }
 
+/// The first `limit` bytes of `text`, at a character.
+pub fn cut(text: &str, limit: usize) -> String {
+    text[..text.floor_char_boundary(limit)].to_owned()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

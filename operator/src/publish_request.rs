@@ -3,6 +3,7 @@
 pub mod changes;
 mod events;
 mod execute;
+mod model;
 pub mod news;
 mod observe;
 mod plan;
@@ -21,15 +22,14 @@ use kube::runtime::reflector::ObjectRef;
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use crate::conditions;
+use self::model::Plan;
+use self::observe::Looked;
 use crate::confman_cluster::names::Names;
-use crate::context::{Context, Error, with_causes};
+use crate::context::Context;
+use crate::error::{Error, with_causes};
 use crate::metrics::Kind;
 use crate::seen::SeenRequest;
-use crate::watches;
-
-use self::observe::Looked;
-use self::plan::Plan;
+use crate::{conditions, watches};
 
 const CONCURRENCY: u16 = 16;
 /// What needs somebody's hand, or waits for people, is looked at again after this.

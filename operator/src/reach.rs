@@ -2,16 +2,14 @@
 
 use std::sync::Arc;
 
-use confman_api::client::{ClientError, CourierClient};
-use confman_api::internal::Rejection;
+use confman_api::client::CourierClient;
 use confman_crds::ConfmanCluster;
 use kube::Api;
 use kube::runtime::reflector::ObjectRef;
-use serde_json::Value;
 
 use crate::confman_cluster::names::Names;
-use crate::context::{Context, Error, is_outage, with_causes};
-use crate::courier::CourierError;
+use crate::context::Context;
+use crate::error::{CourierError, Error, is_outage, with_causes};
 use crate::guards::NOT_ENFORCED;
 
 /// Reason of a condition: the cluster does not answer, or has no leader.
@@ -66,78 +64,4 @@ async fn find(context: &Context, namespace: &str, name: &str) -> Result<Option<A
     Ok(found
         .map_err(Error::kubernetes("read the ConfmanCluster"))?
         .map(Arc::new))
-}
-
-/// What a node said to a command.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict<T> {
-    /// It is in the log.
-    Accepted(T),
-    /// The rules say no: reason and message.
-    Refused(String, String),
-}
-
-impl<T> Verdict<T> {
-    /// The same, with something else for what was accepted.
-    pub fn map<U>(self, made: impl FnOnce(T) -> U) -> Verdict<U> {
-        match self {
-            Self::Accepted(accepted) => Verdict::Accepted(made(accepted)),
-            Self::Refused(reason, message) => Verdict::Refused(reason, message),
-        }
-    }
-}
-
-/// An answer as a verdict; an error where asking again may bring another.
-pub fn verdict<T>(answer: Result<T, ClientError>, doing: &'static str) -> Result<Verdict<T>, Error> {
-    match answer {
-        Ok(accepted) => Ok(Verdict::Accepted(accepted)),
-        Err(ClientError::Refused(rejection, problem)) => Ok(Verdict::Refused(name(&rejection), problem.detail)),
-        Err(error) if error.is_transient() => Err(Error::node(doing)(error)),
-        Err(ClientError::Problem(problem)) => {
-            let field = problem
-                .field
-                .as_ref()
-                .map(|field| format!("{field}: "))
-                .unwrap_or_default();
-            let limit = problem
-                .limit
-                .as_ref()
-                .map(|limit| format!(" (limit: {limit})"))
-                .unwrap_or_default();
-            let message = format!("{field}{}{limit}", problem.detail);
-            Ok(Verdict::Refused("NodeRefused".to_owned(), message))
-        }
-        Err(error @ (ClientError::Unreachable(_) | ClientError::Unreadable(_) | ClientError::OutcomeUnknown(_))) => {
-            Err(Error::node(doing)(error))
-        }
-    }
-}
-
-/// The stable name of a rejection, as a condition's reason: `SelfApproval`.
-pub fn name(rejection: &Rejection) -> String {
-    let json = serde_json::to_value(rejection).unwrap_or_default();
-    let name = match &json {
-        Value::String(name) => name.as_str(),
-        Value::Object(members) => members.keys().next().map_or("", String::as_str),
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::Array(_) => "",
-    };
-    let mut letters = name.chars();
-    letters.next().map_or_else(
-        || "Refused".to_owned(),
-        |first| first.to_ascii_uppercase().to_string() + letters.as_str(),
-    )
-}
-
-#[cfg(test)]
-mod tests {
-    use confman_api::principal::Principal;
-
-    use super::*;
-
-    #[test]
-    fn a_rejection_is_named_like_its_variant() {
-        let principal = Principal::user("ada");
-        assert_eq!(name(&Rejection::SelfApproval { principal }), "SelfApproval");
-        assert_eq!(name(&Rejection::StampReplayed), "StampReplayed");
-    }
 }

@@ -6,7 +6,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::context::{Error, FIELD_MANAGER};
+use crate::confman_cluster::names::FIELD_MANAGER;
+use crate::error::Error;
 
 /// The one field of a status that is not the operator's.
 const REVIEWS: &str = "reviews";

@@ -8,35 +8,18 @@ use futures::FutureExt as _;
 use futures::channel::mpsc;
 use kube::{Client, Config};
 use tokio::net::TcpListener;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-use crate::args::RunConfig;
 use crate::context::{Context, calling_client};
-use crate::follow::Bells;
+use crate::follow::triggers::Bells;
 use crate::known::Known;
 use crate::lease::LeaseLock;
+use crate::run_args::RunConfig;
+use crate::signal::stop_on_signal;
 use crate::{config_namespace, confman_cluster, debug, follow, observe_port, publish_request, sweep, watches};
 
 /// Time for reconciles to end after a signal. Kubernetes gives a pod 30 s.
 const DRAIN: Duration = Duration::from_secs(20);
-
-/// Cancelled by SIGTERM or SIGINT.
-pub fn stop_on_signal() -> anyhow::Result<CancellationToken> {
-    let stop = CancellationToken::new();
-    let mut terminate = signal(SignalKind::terminate()).context("listen for SIGTERM")?;
-    let mut interrupt = signal(SignalKind::interrupt()).context("listen for SIGINT")?;
-    let stopped = stop.clone();
-    tokio::spawn(async move {
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = interrupt.recv() => {}
-        }
-        tracing::info!("asked to stop");
-        stopped.cancel();
-    });
-    Ok(stop)
-}
 
 /// Runs the operator until it is told to stop.
 pub async fn run(args: impl Into<RunConfig>) -> anyhow::Result<()> {

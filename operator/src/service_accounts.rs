@@ -8,7 +8,7 @@ use kube::Client;
 use serde::Deserialize;
 use tokio::sync::Mutex;
 
-use crate::context::with_causes;
+use crate::error::with_causes;
 
 /// Keys change once in years; a cluster that is made or an operator that starts waits for the first answer only.
 const ASK_AGAIN: Duration = Duration::from_mins(2);

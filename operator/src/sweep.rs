@@ -11,13 +11,13 @@ use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Api, Resource, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use crate::conditions;
 use crate::confman_cluster::names::Names;
-use crate::context::{Context, Error, Shared, with_causes};
-use crate::expiry;
+use crate::context::{Context, Shared};
+use crate::error::{Error, with_causes};
 use crate::metrics::{Kind, Standing};
-use crate::reach::{Verdict, verdict};
 use crate::seen::SeenRequest;
+use crate::verdict::{Verdict, verdict};
+use crate::{conditions, expiry};
 
 /// Time between two comparisons.
 const INTERVAL: Duration = Duration::from_secs(10);

@@ -18,8 +18,8 @@ use rustls_pki_types::pem::PemObject as _;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::TlsAcceptor;
 
+use super::args::AdmissionArgs;
 use super::webhook_configuration;
-use crate::args::AdmissionArgs;
 use crate::confman_cluster::certificates::Authority;
 
 const NAME: &str = "confman-admission-tls";

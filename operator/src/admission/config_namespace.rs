@@ -2,9 +2,9 @@
 
 use confman_crds::ConfigNamespace;
 
-use super::Admission;
 use super::governance::{self, Cluster, Reviewed, Written};
 use super::review::{Answer, Denied, Request, parse};
+use super::state::Admission;
 use crate::translate;
 
 /// Somebody writes a namespace: stamps the governance fields if they are new, and keeps the stamp if they are not.

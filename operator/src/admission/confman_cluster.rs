@@ -4,10 +4,10 @@
 use confman_api::ids::NamespacePath;
 use confman_crds::ConfmanCluster;
 
-use super::Admission;
 use super::governance::{self, Cluster, Reviewed, Written};
 use super::lookup::Recipient;
 use super::review::{Answer, Denied, Request, parse};
+use super::state::Admission;
 use crate::translate;
 
 /// Somebody changes a cluster: stamps the governance fields if they are new, and keeps the stamp if they are not.

@@ -9,9 +9,9 @@ use confman_crds::{ClusterRef, GOVERNANCE_STAMP, PendingGovernance, Review, STAM
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::json;
 
-use super::Admission;
 use super::lookup::Recipient;
 use super::review::{Add, Answer, Denied, Request, UserInfo, check_text};
+use super::state::Admission;
 use crate::translate;
 
 /// Governance fields that somebody writes.

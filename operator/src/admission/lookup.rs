@@ -8,7 +8,7 @@ use k8s_openapi::api::authorization::v1::{
 use kube::api::PostParams;
 use kube::{Api, Client, ResourceExt as _};
 
-use super::review::{Denied, UserInfo};
+use super::review::{Denied, Request, UserInfo};
 use crate::confman_cluster::names::cluster_id;
 
 /// The cluster whose nodes a stamp is for.
@@ -37,6 +37,21 @@ impl Recipient {
     pub fn groups(cluster: &ConfmanCluster) -> Vec<String> {
         let identity = cluster.spec.identity.as_ref();
         identity.map(|identity| identity.groups.clone()).unwrap_or_default()
+    }
+}
+
+impl Request<'_> {
+    /// The cluster that was looked up. A dry run may name one that comes later: Flux and `kubectl diff` try a whole folder before
+    /// anything of it is stored. The stamp is no real one then either.
+    pub(super) fn cluster(&self, found: Result<Recipient, Denied>) -> Result<Recipient, Denied> {
+        match found {
+            Err(missing) if self.dry_run && missing.is_not_yet() => Ok(Recipient {
+                id: ClusterId::parse("dry-run").map_err(|error| Denied::unable(error.to_string()))?,
+                object: Default::default(),
+                groups: Vec::new(),
+            }),
+            found => found,
+        }
     }
 }
 

@@ -98,3 +98,52 @@ impl Metrics {
         self.stamp_key_end.set(stamp_key.as_second());
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metrics::Kind;
+
+    /// Both programs' metrics; one with labels appears with its first event.
+    fn exposition() -> String {
+        let metrics = crate::metrics::Metrics::default();
+        metrics.reconciled(Kind::ConfmanCluster, false, Duration::ZERO);
+        metrics.objects(Kind::ConfmanCluster, &[]);
+        let admission = Metrics::default();
+        admission.reviewed(&Ok(Vec::new()), Duration::ZERO);
+        metrics.exposition.text() + &admission.exposition.text()
+    }
+
+    #[test]
+    fn the_documentation_names_every_metric() {
+        let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
+        let page = std::fs::read_to_string(page).expect("the page is there");
+        let exposition = exposition();
+        let names: Vec<_> = exposition
+            .lines()
+            .filter_map(|line| line.strip_prefix("# TYPE "))
+            .collect();
+        assert!(names.len() >= 10, "{names:?}");
+        for name in names.iter().filter_map(|line| line.split(' ').next()) {
+            assert!(page.contains(&format!("`{name}")), "{name}");
+        }
+    }
+
+    #[test]
+    fn the_rules_for_alerts_name_what_there_is() {
+        let exposition = exposition();
+        let rules = include_str!("../../../charts/confman/observability/operator-alerts.yaml");
+        let words = rules.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+        let named: Vec<_> = words.filter(|word| word.starts_with("confman_")).collect();
+        assert!(named.len() > 5, "{named:?}");
+        for name in named {
+            assert!(exposition.contains(name), "{name} is no metric:\n{exposition}");
+        }
+        for label in [r#"result="Failed""#, r#"state="Stalled""#] {
+            assert!(
+                rules.contains(label) && exposition.contains(label),
+                "{label}:\n{exposition}"
+            );
+        }
+    }
+}

@@ -10,8 +10,8 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::Admission;
 use super::review::{Add, Answer, Denied, Request, UserInfo, check_text, parse};
+use super::state::Admission;
 use crate::translate::{self, FieldError, check_depth};
 
 /// Nothing of an object is nested deeper, `metadata.managedFields` included.

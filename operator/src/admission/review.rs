@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use confman_api::ids::ClusterId;
 use kube::core::admission::Operation;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::lookup::Recipient;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
@@ -51,21 +49,6 @@ pub struct Request<'a> {
     /// Nothing will be stored; nothing is signed.
     #[serde(default)]
     pub dry_run: bool,
-}
-
-impl Request<'_> {
-    /// The cluster that was looked up. A dry run may name one that comes later: Flux and `kubectl diff` try a whole folder before
-    /// anything of it is stored. The stamp is no real one then either.
-    pub(super) fn cluster(&self, found: Result<Recipient, Denied>) -> Result<Recipient, Denied> {
-        match found {
-            Err(missing) if self.dry_run && missing.is_not_yet() => Ok(Recipient {
-                id: ClusterId::parse("dry-run").map_err(|error| Denied::unable(error.to_string()))?,
-                object: Default::default(),
-                groups: Vec::new(),
-            }),
-            found => found,
-        }
-    }
 }
 
 /// Which resource.
@@ -147,7 +130,7 @@ impl Denied {
         self.code == UNABLE
     }
 
-    fn is_not_yet(&self) -> bool {
+    pub(super) fn is_not_yet(&self) -> bool {
         self.code == NOT_YET
     }
 

@@ -20,7 +20,8 @@ use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::review::{Answer, Denied, Request, Review, to_json};
-use super::{Admission, ServingCertificate, config_namespace, confman_cluster, publish_request};
+use super::state::Admission;
+use super::{ServingCertificate, config_namespace, confman_cluster, publish_request};
 
 /// A review carries the object twice, with field managers: about 3 MiB each at most.
 const MAX_BODY_BYTES: usize = 8 * 1024 * 1024;

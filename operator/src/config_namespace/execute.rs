@@ -3,22 +3,9 @@
 use confman_api::client::{ClientError, CourierClient};
 use confman_api::internal::Outcome;
 
-use super::plan::Plan;
-use crate::context::Error;
-use crate::reach::{Verdict, verdict};
-
-/// What came of it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Done {
-    /// Nothing was sent.
-    Nothing,
-    /// It is declared, with this revision.
-    Declared(u64),
-    /// It loosens governance, and the publish request with this id waits for others to agree.
-    Pending(String),
-    /// The rules say no: reason and message.
-    Refused(String, String),
-}
+use super::model::{Done, Plan};
+use crate::error::Error;
+use crate::verdict::{Verdict, verdict};
 
 /// Does it.
 pub(super) async fn execute(plan: &Plan, courier: Option<&CourierClient>) -> Result<Done, Error> {

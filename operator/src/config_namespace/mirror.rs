@@ -6,14 +6,13 @@ use confman_crds::RefusedReview;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
-use super::execute::Done;
-use super::observe::{Known, Observed};
+use super::model::{Done, Known, Observed};
 use super::projection::{self, PROJECTED};
 use super::webhook::{self, SECRET_NOT_READABLE, WEBHOOKS_READY};
 use crate::conditions::Wanted;
-use crate::context::{Context, Error};
-use crate::governance;
-use crate::translate;
+use crate::context::Context;
+use crate::error::Error;
+use crate::{governance, translate};
 
 /// Types of the conditions that are about it.
 pub(super) const CONDITIONS: [&str; 5] = [PROJECTED, SCHEMA_VALID, ROTATION_DUE, WEBHOOKS_READY, DELEGATED];

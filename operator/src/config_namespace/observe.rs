@@ -2,48 +2,18 @@
 
 use confman_api::client::CourierClient;
 use confman_api::internal::ConfigNamespace as Declared;
-use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
 use confman_crds::ConfigNamespace;
 use kube::api::ListParams;
 use kube::{Api, Resource as _, ResourceExt as _};
 
-use super::schema::{self, SchemaText};
+use super::model::{Known, Observed};
+use super::schema;
 use crate::conditions::is_true;
 use crate::confman_cluster::names::Names;
-use crate::context::{Context, Error, with_causes};
+use crate::context::Context;
+use crate::error::{Error, with_causes};
 use crate::reach::{self, CLUSTER_UNAVAILABLE, Reach};
 use crate::translate;
-
-/// Everything that a plan is made from.
-#[derive(Clone, Debug)]
-pub(super) struct Observed {
-    /// The object.
-    pub object: ConfigNamespace,
-    /// What the cluster knows, or why it cannot be asked.
-    pub known: Known,
-    /// The schema, where the spec says that a `ConfigMap` has it.
-    pub schema: SchemaText,
-}
-
-/// What the cluster knows.
-#[derive(Clone, Debug)]
-pub(super) enum Known {
-    /// The namespaces that the object is about, of the cluster with this identity.
-    Namespaces(Vec<Declared>, String),
-    /// It cannot be asked, or has to learn of another namespace first: reason and message.
-    NotYet(&'static str, String),
-}
-
-impl Known {
-    /// Whether `stamp` is in force already, so that what changes is not governance.
-    pub(super) fn is_governed_by(&self, stamp: &Signed<GovernanceStatement>) -> bool {
-        let in_force = Some(stamp_digest(stamp));
-        match self {
-            Self::Namespaces(namespaces, _) => namespaces.iter().any(|known| known.governance_stamp == in_force),
-            Self::NotYet(..) => false,
-        }
-    }
-}
 
 /// Looks.
 pub(super) async fn observe(

@@ -5,25 +5,10 @@ use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
 use confman_crds::GOVERNANCE_STAMP;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::observe::{Known, Observed};
+use super::model::{Known, Observed, Plan};
 use super::schema;
 use crate::governance::how_to_stamp_again;
 use crate::translate;
-
-/// What is to be done.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum Plan {
-    /// The object is going away; the sweep finds it gone.
-    Nothing,
-    /// Another object must change first: reason and message.
-    Wait(&'static str, String),
-    /// This object must change: reason and message.
-    Stall(&'static str, String),
-    /// The cluster has it as it should be.
-    UpToDate(Box<Declared>),
-    /// Free the paths that an earlier object of this name held, then declare.
-    Declare(Vec<ReleaseNamespace>, Box<DeclareNamespace>),
-}
 
 /// Decides.
 pub(super) fn plan(observed: &Observed) -> Plan {

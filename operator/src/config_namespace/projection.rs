@@ -12,10 +12,12 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt as _};
 
-pub(super) use self::plan::Trouble;
 use self::plan::Write;
+use super::model::Trouble;
 use crate::conditions::Wanted;
-use crate::context::{Context, Error, FIELD_MANAGER, Happened, PROJECTOR, let_in};
+use crate::confman_cluster::names::FIELD_MANAGER;
+use crate::context::{Context, Happened, PROJECTOR, let_in};
+use crate::error::Error;
 use crate::translate;
 
 /// Type of the condition, and its reason when all is well.

@@ -7,23 +7,12 @@ use confman_crds::{ConfigNamespace, SchemaConfigMapRef};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, ResourceExt as _};
 
-use super::observe::Observed;
-use super::plan::Plan;
-use crate::context::{Context, Error, PROJECTOR, is_forbidden, let_in};
+use super::model::{Observed, Plan, SchemaText};
+use crate::context::{Context, PROJECTOR, let_in};
+use crate::error::{Error, is_forbidden};
 use crate::translate::{self, FieldError};
 
 const FIELD: &str = "spec.schema.configMapRef";
-
-/// What was found where the spec says that the schema is.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum SchemaText {
-    /// There is no such entry, or the spec names none.
-    Missing,
-    /// The operator may not look; what to do about it.
-    Forbidden(String),
-    /// It.
-    Found(String),
-}
 
 /// Looks.
 pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<SchemaText, Error> {

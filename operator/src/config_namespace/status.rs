@@ -7,14 +7,14 @@ use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Api, Resource as _, ResourceExt as _};
 
-use super::execute::Done;
 use super::mirror::{CONDITIONS, LEFT_ALONE, Mirror, is_obstacle};
-use super::observe::{Known, Observed};
-use super::plan::Plan;
+use super::model::{Done, Known, Observed, Plan, is_settled};
 use crate::conditions::{self, Wanted};
-use crate::context::{Context, Error};
-use crate::governance::{advised, how_to_agree, shown};
+use crate::context::Context;
+use crate::error::Error;
+use crate::governance::{advised, how_to_agree};
 use crate::guards::NOT_ENFORCED;
+use crate::pending::shown;
 use crate::reach::CLUSTER_UNAVAILABLE;
 use crate::report;
 
@@ -44,7 +44,7 @@ pub(super) fn status(
     let wanted = match (plan, done) {
         (Plan::Nothing, _) | (Plan::Declare(..), Done::Nothing) => return None,
         // A cluster that does not answer has not forgotten the namespace.
-        (Plan::Wait(CLUSTER_UNAVAILABLE | NOT_ENFORCED, _), _) if super::is_settled(&observed.object) => return None,
+        (Plan::Wait(CLUSTER_UNAVAILABLE | NOT_ENFORCED, _), _) if is_settled(&observed.object) => return None,
         (Plan::Wait(reason, message), _) => conditions::reconciling(reason, message),
         (Plan::Stall(reason, message), _) => conditions::stalled(reason, message),
         (Plan::UpToDate(known), _) => {
@@ -164,9 +164,9 @@ mod tests {
     use confman_api::projection::NamespaceStanding;
     use serde_json::json;
 
-    use super::super::schema::SchemaText;
-    use super::super::webhook::WEBHOOKS_READY;
     use super::*;
+    use crate::config_namespace::model::SchemaText;
+    use crate::config_namespace::webhook::WEBHOOKS_READY;
 
     #[test]
     fn while_a_spec_is_refused_it_is_told_how_webhooks_are() {

@@ -16,10 +16,11 @@ use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 use serde_json::json;
 
-use super::projection::Trouble;
+use super::model::Trouble;
 use crate::conditions::Wanted;
-use crate::confman_cluster::names::Names;
-use crate::context::{Context, Error, FIELD_MANAGER, SECRET_READER, how_to_bind, is_forbidden};
+use crate::confman_cluster::names::{FIELD_MANAGER, Names};
+use crate::context::{Context, SECRET_READER, how_to_bind};
+use crate::error::{Error, is_forbidden};
 use crate::translate;
 
 /// Type of the condition.

@@ -1,17 +1,16 @@
-//! What backups and a restore add to the pods of a cluster, and what its status says of them.
+//! On-demand backups, and the `BackupSucceeded` condition.
 
 use std::time::Duration;
 
 use confman_api::ids::Timestamp;
 use confman_api::internal::{MemberRole, NodeStatus};
-use confman_crds::{Backup, BackupPlace, ConfmanCluster, RestoreFrom};
+use confman_crds::ConfmanCluster;
 use kube::ResourceExt as _;
-use serde_json::{Value, json};
 
-use super::names::Names;
-use super::observe::{Observed, STAMP_KEYS};
+use super::model::Observed;
 use crate::conditions::Wanted;
-use crate::context::{Context, with_causes};
+use crate::context::Context;
+use crate::error::with_causes;
 
 const CONDITION: &str = "BackupSucceeded";
 /// A backup takes a while, and one may fail and be taken again.
@@ -24,112 +23,6 @@ const ASKED_LATELY: Duration = Duration::from_hours(1);
 
 /// Clocks differ: one that was taken so short a time ago may be newer than it says, and is not followed by another yet.
 const BETWEEN_TWO: Duration = Duration::from_mins(2);
-
-/// Adds to `pod`, whose only container runs the node, what the spec says of backups.
-pub(super) fn add_to(pod: &mut Value, cluster: &ConfmanCluster, names: &Names) {
-    let node = pod["containers"][0].clone();
-    if let Some(Backup {
-        destination,
-        interval_seconds,
-        keep,
-    }) = &cluster.spec.backup
-    {
-        let variables = [
-            variable("CONFMAN_BACKUP_URL", &destination.url),
-            variable("CONFMAN_BACKUP_INTERVAL_SECONDS", interval_seconds),
-            variable("CONFMAN_BACKUP_KEEP", keep),
-        ];
-        extend(&mut pod["containers"][0], "env", variables);
-        mount(pod, "containers", destination, "backups");
-    }
-    // Once the cluster exists there is nothing to restore, and its pods must start without the backup.
-    let exists = cluster
-        .status
-        .as_ref()
-        .is_some_and(|status| status.cluster_id.is_some());
-    if let Some(restore) = cluster.spec.restore_from.as_ref().filter(|_| !exists) {
-        pod["initContainers"] = json!([restoring(&node, restore, names)]);
-        // A pod with two volumes of one claim never starts with some drivers.
-        let destination = cluster.spec.backup.as_ref().map(|backup| &backup.destination);
-        let is_shared = destination.is_some_and(|place| place.claim_name == restore.source.claim_name);
-        let volume = if is_shared { "backups" } else { "restored-backups" };
-        mount(pod, "initContainers", &restore.source, volume);
-    }
-}
-
-/// Makes the volume of the first node, once: every pod has it, and it does nothing in the others, nor later.
-fn restoring(node: &Value, restore: &RestoreFrom, names: &Names) -> Value {
-    let RestoreFrom {
-        source,
-        cluster_id,
-        name,
-        at_index,
-    } = restore;
-    let mut arguments = vec!["restore".to_owned(), "--once-at".to_owned()];
-    arguments.push(format!("{}:{}", names.host(0), crate::courier::PEER_PORT));
-    let optional = [
-        ("--from-cluster-id", cluster_id.clone()),
-        ("--backup", name.clone()),
-        ("--at-index", at_index.map(|index| index.to_string())),
-    ];
-    for (option, value) in optional {
-        arguments.extend(value.into_iter().flat_map(|value| [option.to_owned(), value]));
-    }
-    let mut container = before(node, "restore", &arguments);
-    let variables = [
-        variable("CONFMAN_BACKUP_URL", &source.url),
-        // Beside the token: those who sign where the backup is from may not sign here.
-        variable("CONFMAN_STAMP_KEYS", &format!("/etc/confman/bootstrap/{STAMP_KEYS}")),
-    ];
-    extend(&mut container, "env", variables);
-    container
-}
-
-/// A container that works on the volume before `node` does, with all that the node has: a quota refuses a pod in which one of them
-/// says nothing of its resources.
-pub(super) fn before(node: &Value, name: &str, arguments: &[String]) -> Value {
-    let mut container = json!({"name": name, "args": arguments});
-    for field in ["image", "env", "resources", "securityContext", "volumeMounts"] {
-        if let Some(value) = node.get(field) {
-            container[field] = value.clone();
-        }
-    }
-    container
-}
-
-pub(super) fn variable(name: &str, value: &dyn ToString) -> Value {
-    json!({"name": name, "value": value.to_string()})
-}
-
-pub(super) fn extend(object: &mut Value, list: &str, more: impl IntoIterator<Item = Value>) {
-    match object[list].as_array_mut() {
-        Some(list) => list.extend(more),
-        None => object[list] = more.into_iter().collect(),
-    }
-}
-
-/// Gives the first of `containers` the credentials of `place`, or its volume, as `volume`.
-fn mount(pod: &mut Value, containers: &str, place: &BackupPlace, volume: &str) {
-    let container = &mut pod[containers][0];
-    if let Some(secret) = &place.credentials_secret_ref {
-        container["envFrom"] = json!([{"secretRef": {"name": secret.name}}]);
-    }
-    if let Some(claim) = &place.claim_name {
-        let folder = place.url.trim_start_matches("file://");
-        extend(
-            container,
-            "volumeMounts",
-            [json!({"name": volume, "mountPath": folder})],
-        );
-        let claim = json!({"name": volume, "persistentVolumeClaim": {"claimName": claim}});
-        if !pod["volumes"]
-            .as_array()
-            .is_some_and(|volumes| volumes.contains(&claim))
-        {
-            extend(pod, "volumes", [claim]);
-        }
-    }
-}
 
 /// Lets the leader take a backup if somebody wants one now. The condition tells how it ended.
 pub(super) async fn take_if_wanted(observed: &Observed, context: &Context) {
@@ -208,6 +101,7 @@ pub(super) fn condition(cluster: &ConfmanCluster, answers: &[Option<NodeStatus>]
 #[cfg(test)]
 mod tests {
     use confman_api::internal::{BackupStatus, FailedBackup};
+    use serde_json::json;
 
     use super::*;
     use crate::confman_cluster::plan::tests::answer;
@@ -245,22 +139,5 @@ mod tests {
         assert!(!wanted(None, None, 80), "nodes that restarted have forgotten it");
         let told = condition(&cluster("now"), &[], at(11)).expect("it has backups");
         assert_eq!(told.reason, "InvalidTime");
-    }
-
-    #[test]
-    fn a_claim_that_is_restored_from_and_backed_up_to_is_one_volume() {
-        let place = json!({"url": "file:///backups", "claimName": "shared"});
-        let spec = json!({"image": "node", "rootAdmins": ["user:ada"], "backup": {"destination": place}, "restoreFrom": {"source": place}});
-        let cluster = ConfmanCluster::new("demo", serde_json::from_value(spec).expect("a spec"));
-        let mut pod = json!({"containers": [{}]});
-        add_to(&mut pod, &cluster, &Names::of(&cluster));
-        assert_eq!(
-            pod["volumes"],
-            json!([{"name": "backups", "persistentVolumeClaim": {"claimName": "shared"}}])
-        );
-        assert_eq!(
-            pod["initContainers"][0]["volumeMounts"],
-            pod["containers"][0]["volumeMounts"]
-        );
     }
 }

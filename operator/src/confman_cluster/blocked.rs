@@ -3,8 +3,8 @@
 use confman_crds::ConfmanCluster;
 
 use super::names::Names;
-use crate::context::{CLUSTER_HOST, Error, let_in, with_causes};
-use crate::courier::CourierError;
+use crate::context::{CLUSTER_HOST, let_in};
+use crate::error::{CourierError, Error, with_causes};
 
 /// Reason and message; none for an error that may go by itself.
 pub(super) fn blocked(

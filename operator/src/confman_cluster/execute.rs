@@ -1,41 +1,31 @@
 //! Does what the plan says, in order. Each step may be done again.
 
+mod change;
+
 use confman_api::ids::ClusterId;
 use confman_api::internal::{Initialise, RegisterStampKey};
 use confman_api::stamp::{Signed, StampKeyStatement};
 use k8s_openapi::ByteString;
-use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
 use kube::api::{DeleteParams, DynamicObject, ObjectMeta, Patch, PatchParams, PostParams};
 use kube::{Api, Resource as _, ResourceExt as _};
 use serde_json::{Value, json};
 
 use super::certificates::Authority;
-use super::names::Names;
-use super::observe::{CLUSTER_ID, Observed, STAMP_KEYS, TOKEN};
-use super::plan::{Plan, Step};
-use super::recovery::{self, Recovery};
-use super::{change, children, leaves, tls, unowned};
-use crate::context::{Context, Error, FIELD_MANAGER, Happened, with_causes};
+use super::model::{CLUSTER_ID, Done, LOST, OF, Observed, Plan, Recovery, STAMP_KEYS, Step, TOKEN, Tracked};
+use super::names::{FIELD_MANAGER, Names};
+use super::plan::recovery;
+use super::resources::unowned::{self, untrack_patch};
+use super::resources::{self, metadata, secrets, tls};
+use crate::context::Context;
 use crate::courier::CA;
+use crate::error::{Error, with_causes};
 use crate::hex;
 use crate::remembered::Forget as _;
 
 /// Entry of the CA's Secret: its key.
 const AUTHORITY_KEY: &str = "ca.key";
 const TOKEN_BYTES: usize = 32;
-
-/// What came of it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Done {
-    /// The cluster was bootstrapped now.
-    pub initialised: bool,
-    /// Why a node refused something; nothing is lost, it is tried again.
-    pub refused: Option<String>,
-    /// What goes no further unless somebody changes something: reason and message.
-    pub stuck: Option<(&'static str, String)>,
-    /// What to tell about the cluster.
-    pub happened: Vec<Happened>,
-}
 
 /// Does it.
 pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context) -> Result<Done, Error> {
@@ -50,7 +40,7 @@ pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context)
                 context.couriers.known.forget(&observed.uid());
             }
             Step::MakeToken => secrets.make_token(observed).await?,
-            Step::Untrack(tracked) => unowned::untrack(tracked, &secrets.names, context).await,
+            Step::Untrack(tracked) => untrack(tracked, &secrets.names, context).await,
             Step::Apply(objects) => apply(objects, observed, context).await?,
             Step::Initialise(body) => initialise(body, observed, context, &mut done).await?,
             Step::RegisterStampKey(key) => register_stamp_key(key, observed, context).await?,
@@ -67,7 +57,7 @@ pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context)
 
 async fn apply(objects: &[DynamicObject], observed: &Observed, context: &Context) -> Result<(), Error> {
     for object in objects {
-        let api = children::api(object, &context.client)?;
+        let api = resources::api(object, &context.client)?;
         let params = PatchParams::apply(FIELD_MANAGER).force();
         let applied = api.patch(&object.name_any(), &params, &Patch::Apply(object)).await;
         applied.map_err(Error::kubernetes("apply an object of the cluster"))?;
@@ -121,7 +111,7 @@ impl Secrets {
         let names = Names::of(&observed.cluster);
         Self {
             api: Api::namespaced(context.client.clone(), &names.namespace),
-            labels: unowned::labels(children::labels(&observed.cluster, &names)),
+            labels: unowned::labels(metadata::labels(&observed.cluster, &names)),
             names,
             id: observed.id.clone(),
         }
@@ -165,18 +155,18 @@ impl Secrets {
 
     async fn make_nodes_certificates(&self, observed: &Observed) -> Result<(), Error> {
         let hosts = tls::managed_hosts(&observed.cluster);
-        let data = leaves::of_nodes(&self.authority().await?, &self.cluster_id()?, &observed.nodes, &hosts)?;
+        let data = secrets::of_nodes(&self.authority().await?, &self.cluster_id()?, &observed.nodes, &hosts)?;
         let mut secret = self.leaves(self.names.nodes_secret(), data);
         if !hosts.is_empty() {
             let annotations = secret.annotations_mut();
-            annotations.insert(leaves::HOSTS.to_owned(), leaves::named(&hosts));
+            annotations.insert(secrets::HOSTS.to_owned(), secrets::named(&hosts));
         }
         secret.metadata.owner_references = Some(observed.cluster.controller_owner_ref(&()).into_iter().collect());
         self.write(secret).await
     }
 
     async fn make_courier_certificate(&self) -> Result<(), Error> {
-        let data = leaves::of_courier(&self.authority().await?, &self.cluster_id()?)?;
+        let data = secrets::of_courier(&self.authority().await?, &self.cluster_id()?)?;
         self.write(self.leaves(self.names.courier_secret(), data)).await
     }
 
@@ -201,7 +191,7 @@ impl Secrets {
 
     /// Writes down with the CA that the cluster goes on under the id `next`, made of what is left.
     async fn recover(&self, recovery: &Recovery, next: &str) -> Result<(), Error> {
-        let annotations = json!({CLUSTER_ID: next, recovery::LOST: recovery.lost, recovery::OF: recovery.pod});
+        let annotations = json!({CLUSTER_ID: next, LOST: recovery.lost, OF: recovery.pod});
         let patch = Patch::Merge(json!({"metadata": {"annotations": annotations}}));
         let params = PatchParams {
             field_manager: Some(FIELD_MANAGER.to_owned()),
@@ -218,7 +208,7 @@ impl Secrets {
         let mut secret = self.secret(name, data);
         secret
             .annotations_mut()
-            .insert(leaves::RENEW_AT.to_owned(), leaves::renew_at());
+            .insert(secrets::RENEW_AT.to_owned(), secrets::renew_at());
         secret
     }
 
@@ -261,5 +251,34 @@ impl Secrets {
         written
             .map(|_| ())
             .map_err(Error::kubernetes("write a Secret of the cluster"))
+    }
+}
+
+/// Takes the label off, or says that the object stays. Nothing else has to wait for that: it is tried again with the next look.
+pub(crate) async fn untrack(tracked: &Tracked, names: &Names, context: &Context) {
+    let (client, namespace) = (context.client.clone(), &names.namespace);
+    let params = PatchParams {
+        field_manager: Some(FIELD_MANAGER.to_owned()),
+        ..PatchParams::default()
+    };
+    let patch = Patch::Merge(untrack_patch(tracked));
+    let written = match tracked {
+        Tracked::Secret(name) => {
+            let api = Api::<Secret>::namespaced(client, namespace);
+            api.patch_metadata(name, &params, &patch).await.map(drop)
+        }
+        Tracked::Claim(name) => {
+            let api = Api::<PersistentVolumeClaim>::namespaced(client, namespace);
+            api.patch_metadata(name, &params, &patch).await.map(drop)
+        }
+    };
+    if let Err(error) = written {
+        let (cluster, error) = (&names.cluster, with_causes(&error));
+        tracing::warn!(
+            cluster,
+            ?tracked,
+            error,
+            "an object of the cluster could be pruned by Argo CD"
+        );
     }
 }

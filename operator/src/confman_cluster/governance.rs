@@ -12,13 +12,15 @@ use confman_crds::{ConfmanCluster, ConfmanClusterStatus, GOVERNANCE_STAMP, Refus
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use super::change::members::is_available;
-use super::observe::Observed;
+use super::members::is_available;
+use super::model::Observed;
 use crate::conditions::Wanted;
-use crate::context::{Context, Error, Happened, with_causes};
-use crate::governance::{advised, how_to_agree, how_to_stamp_again, relay, shown};
-use crate::reach::{Verdict, verdict};
+use crate::context::{Context, Happened};
+use crate::error::{Error, with_causes};
+use crate::governance::{advised, how_to_agree, how_to_stamp_again, relay};
+use crate::pending::shown;
 use crate::translate;
+use crate::verdict::{Verdict, verdict};
 
 /// Type of the condition while others have to agree.
 pub(super) const PENDING: &str = "GovernancePending";
@@ -315,7 +317,7 @@ mod tests {
         let asked = "user:ann asks for looser governance, publish request pr-7: more";
         assert_eq!(told(&waits, json!({})), [asked]);
         assert_eq!(
-            told(&waits, json!({"governance": crate::governance::shown(&pending)})),
+            told(&waits, json!({"governance": crate::pending::shown(&pending)})),
             [""; 0]
         );
 

@@ -7,7 +7,7 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::ResourceExt as _;
 
-use super::settings::{self, SETTINGS};
+use super::resources::settings::{self, SETTINGS};
 
 /// `cluster` with `spec.image` set: its own, else the one in use, else `default`.
 pub(super) fn resolve(cluster: &ConfmanCluster, set: Option<&StatefulSet>, default: &str) -> ConfmanCluster {

@@ -1,4 +1,4 @@
-//! Names of everything that belongs to one cluster.
+//! Names of the objects of a cluster, and the field manager that writes them.
 
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
@@ -8,6 +8,9 @@ const UID_BYTES: usize = 36;
 /// How the names of the `ConfigMap`s of a cluster end: nodes believe what is in them.
 const SERVER_CA: &str = "-server-ca";
 const SERVICE_ACCOUNTS: &str = "-service-accounts";
+
+/// Owner of every field that the operator writes.
+pub const FIELD_MANAGER: &str = "confman-operator";
 
 /// Whether a `ConfigMap` of this name may be one of a cluster, made already or not.
 pub fn is_config_map_of_a_cluster(name: &str) -> bool {

@@ -1,11 +1,16 @@
 //! What is there: the Secrets, the StatefulSet, the stamp keys, and each node's own view of the cluster.
 
+mod lost;
+mod obstacles;
+mod pods;
+mod secrets;
+mod volumes;
+
 use std::time::Duration;
 
 use confman_api::client::CourierClient;
-use confman_api::ids::{ClusterId, Timestamp};
-use confman_api::internal::{NodeStatus, StampKey};
-use confman_api::stamp::{Signed, StampKeyStatement};
+use confman_api::ids::ClusterId;
+use confman_api::internal::NodeStatus;
 use confman_crds::ConfmanCluster;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Secret;
@@ -13,124 +18,20 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::DynamicObject;
 use kube::{Api, ResourceExt as _};
 
-use super::change::lost::{self, Loss};
-use super::change::members::{self, is_available};
-use super::change::pods::{self, PodSeen};
-use super::change::volumes::{self, ClaimSeen};
-use super::children::{self, Surroundings, children};
 use super::image;
-use super::leaves;
-use super::named::{self, Missing};
+use super::members::{self, is_available};
+use super::model::{CLUSTER_ID, Kept, Observed, Shown, Surroundings, TOKEN, replicas};
 use super::names::{self, Names};
-use super::recovery::{self, Recovery};
-use super::tls::{self, Shown};
-use super::unowned::{self, Tracked};
-use crate::context::{Context, Error, with_causes};
+use super::resources::{self, children, statefulset, tls, unowned};
+use crate::context::Context;
 use crate::courier::{CA, NodeAddress, nodes_of};
+use crate::error::{Error, with_causes};
 use crate::remembered::Forget as _;
 use crate::service_accounts::TokenIssuer;
 use crate::stamp_keys;
 
-/// Annotation of our Secrets: the cluster that they were made for.
-pub(super) const CLUSTER_ID: &str = "confman.io/cluster-id";
-/// Entry of the Secret with the token.
-pub(super) const TOKEN: &str = "token";
-/// Entry of the same Secret: a JSON list of the stamp keys that a cluster from a backup is to believe.
-pub(super) const STAMP_KEYS: &str = "stamp-keys.json";
-
-/// A Secret of ours.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Kept {
-    /// It does not exist.
-    Missing,
-    /// Made for this cluster.
-    Ours,
-    /// Made for this cluster, and to be made again: it ends soon, or a node has joined.
-    Due,
-    /// Made for this cluster, with another CA than the one that is there.
-    Outdated,
-    /// Made for the cluster with this id.
-    Anothers(String),
-    /// It does not say for which cluster it was made, so it is somebody else's.
-    Foreign,
-}
-
-/// Everything that a plan is made from.
-#[derive(Clone, Debug)]
-pub(super) struct Observed {
-    /// The object, with `spec.image` resolved.
-    pub cluster: ConfmanCluster,
-    /// Id of the cluster in its log.
-    pub id: String,
-    /// Of what it was made, if of another one.
-    pub recovery: Option<Recovery>,
-    /// Where the nodes are, in ordinal order.
-    pub nodes: Vec<NodeAddress>,
-    /// The CA.
-    pub authority: Kept,
-    /// The nodes' certificate.
-    pub nodes_certificate: Kept,
-    /// The courier's certificate.
-    pub courier_certificate: Kept,
-    /// Secrets that could be taken for a part of an Application.
-    pub tracked_secrets: Vec<Tracked>,
-    /// The one-use token.
-    pub token: Option<String>,
-    /// The other objects of the cluster, if they are to be applied.
-    pub due: Option<Vec<DynamicObject>>,
-    /// Objects of somebody else under the names that the cluster needs, as kind and name.
-    pub taken: Vec<String>,
-    /// The first stamp key, or why there is none. Not asked once the cluster exists.
-    pub stamp_key: Option<Result<StampKey, String>>,
-    /// When the last stamp key of the cluster ends; none where the cluster cannot be asked.
-    pub stamp_keys_end: Option<Timestamp>,
-    /// Stamp keys that admission has made since, as the keys before vouch for them.
-    pub new_stamp_keys: Vec<Signed<StampKeyStatement>>,
-    /// Whether policies and webhook are in force, or why not; none where nobody watches them.
-    pub admission: Option<Result<(), String>>,
-    /// Secrets that the spec names and nobody has made.
-    pub missing: Vec<Missing>,
-    /// The certificate that clients see.
-    pub shown: Shown,
-    /// The StatefulSet.
-    pub stateful_set: Option<StatefulSet>,
-    /// The pods, in ordinal order.
-    pub pods: Vec<Option<PodSeen>>,
-    /// The claims of their volumes, in ordinal order.
-    pub claims: Vec<Option<ClaimSeen>>,
-    /// For how long nodes have not answered, in ordinal order.
-    pub silent: Vec<Option<Duration>>,
-    /// Why they will stay silent, in ordinal order.
-    pub lost: Vec<Option<Loss>>,
-    /// What each node says, in ordinal order; none where it does not answer.
-    pub answers: Vec<Option<NodeStatus>>,
-}
-
-impl Observed {
-    /// UID of the object.
-    pub(super) fn uid(&self) -> String {
-        self.cluster.uid().unwrap_or_default()
-    }
-
-    /// Whether the cluster exists in its own log.
-    pub(super) fn is_bootstrapped(&self) -> bool {
-        let id = &self.id;
-        let recorded = self
-            .cluster
-            .status
-            .as_ref()
-            .and_then(|status| status.cluster_id.as_deref());
-        let says_so = |status: &NodeStatus| status.cluster_id.as_ref().is_some_and(|own| own.as_str() == id);
-        recorded == Some(id.as_str()) || self.answers.iter().flatten().any(says_so)
-    }
-
-    /// Of what the cluster was made, and the peer address of the node whose volume that is.
-    pub(super) fn recovered(&self) -> Option<(&Recovery, &str)> {
-        let recovery = self.recovery.as_ref()?;
-        let node = self.nodes.iter().find(|node| node.pod == recovery.pod)?;
-        Some((recovery, &node.peer_address))
-    }
-}
+/// A node answers from memory.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Looks.
 pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Result<Observed, Error> {
@@ -153,16 +54,16 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     let count = nodes_of(cluster).max(stateful_set.as_ref().map_or(0, replicas));
     let addresses = context.couriers.addresses(cluster, count);
     let leaves = |secret: Option<&Secret>, nodes, hosts| {
-        let wanted = leaves::For {
+        let wanted = resources::secrets::For {
             cluster_id: &id,
             nodes,
             hosts,
         };
-        leaves::of(kept(secret, signer, &first), secret, &wanted)
+        resources::secrets::with_renewal(kept(secret, signer, &first), secret, &wanted)
     };
     let mut observed = Observed {
         cluster: image::resolve(cluster, stateful_set.as_ref(), &context.node_image),
-        recovery: signer.and_then(recovery::of),
+        recovery: signer.and_then(secrets::recovery),
         authority: kept(signer, None, &first),
         nodes_certificate: leaves(nodes.as_ref(), &addresses, &tls::managed_hosts(cluster)),
         courier_certificate: leaves(courier.as_ref(), &[], &[]),
@@ -174,8 +75,8 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         stamp_keys_end: None,
         new_stamp_keys: Vec::new(),
         admission: context.guards.standing(),
-        missing: named::observe(cluster, &secrets).await?,
-        shown: tls::observe(cluster, signer, context).await?,
+        missing: secrets::missing(cluster, &secrets).await?,
+        shown: secrets::serving_certificate(cluster, signer, context).await?,
         stateful_set,
         pods: pods::observe(&names, addresses.len(), context).await?,
         claims: volumes::observe(&names, addresses.len(), context).await?,
@@ -209,14 +110,6 @@ fn id(cluster: &ConfmanCluster, authority: Option<&Secret>) -> String {
     written.cloned().unwrap_or_else(|| names::cluster_id(cluster))
 }
 
-/// How many pods `set` has to have.
-pub(super) fn replicas(set: &StatefulSet) -> usize {
-    let replicas = set.spec.as_ref().and_then(|spec| spec.replicas);
-    replicas
-        .and_then(|replicas| usize::try_from(replicas).ok())
-        .unwrap_or(0)
-}
-
 /// The objects of the cluster as they should be, unless they are as they were applied a moment ago.
 fn due(
     observed: &Observed,
@@ -229,7 +122,7 @@ fn due(
     if cluster.spec.paused || is_going {
         return None;
     }
-    let storage = set.and_then(volumes::template);
+    let storage = set.and_then(statefulset::storage);
     let surroundings = Surroundings {
         pods: members::pods(observed),
         // The template of claims cannot be changed: where it has to, the StatefulSet is made again.
@@ -275,7 +168,7 @@ fn foreign_secrets(secrets: [&Option<Secret>; 4]) -> Vec<String> {
 async fn foreign_children(observed: &Observed, context: &Context) -> Result<Vec<String>, Error> {
     let mut foreign = Vec::new();
     for object in observed.due.iter().flatten() {
-        let api = children::api(object, &context.client)?;
+        let api = resources::api(object, &context.client)?;
         let found = api.get_metadata_opt(&object.name_any()).await;
         let Some(found) = found.map_err(Error::kubernetes("look for an object of the cluster"))? else {
             continue;
@@ -294,7 +187,7 @@ async fn look_at_stamp_keys(observed: &mut Observed, context: &Context) {
     let Ok(courier) = context.couriers.get(&observed.cluster).await else {
         return;
     };
-    let asked = tokio::time::timeout(super::STATUS_TIMEOUT, courier.stamp_keys()).await;
+    let asked = tokio::time::timeout(STATUS_TIMEOUT, courier.stamp_keys()).await;
     let (Ok(Ok(keys)), Ok(id)) = (asked, ClusterId::parse(&observed.id)) else {
         return;
     };
@@ -348,7 +241,7 @@ async fn answers(observed: &Observed, context: &Context) -> Result<Vec<Option<No
 
 async fn ask(courier: &CourierClient, node: &NodeAddress) -> Option<NodeStatus> {
     let only = courier.only(&node.courier_url).ok()?;
-    let answered = tokio::time::timeout(super::STATUS_TIMEOUT, only.status()).await;
+    let answered = tokio::time::timeout(STATUS_TIMEOUT, only.status()).await;
     match answered {
         Ok(Ok(status)) => Some(status),
         Ok(Err(error)) => {

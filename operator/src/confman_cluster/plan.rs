@@ -1,78 +1,21 @@
 //! From what is there to what is to be done, without doing it.
 
+pub(crate) mod change;
+mod lost;
+mod pods;
+pub(crate) mod recovery;
+mod scaling;
+mod secrets;
+mod volumes;
+
 use confman_api::ids::ClusterId;
 use confman_api::internal::Initialise;
-use confman_api::stamp::{Signed, StampKeyStatement};
-use kube::api::DynamicObject;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::change::{self, Act, Change};
-use super::named;
+use super::model::{CLUSTER_ID, Change, Kept, Observed, Plan, Standing, Step, Tracked};
 use super::names::Names;
-use super::observe::{CLUSTER_ID, Kept, Observed};
-use super::recovery::{self, Recovery};
-use super::tls;
-use super::unowned::{self, Tracked};
 use crate::guards::NOT_ENFORCED;
 use crate::translate;
-
-/// One thing to do.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum Step {
-    /// Make the CA.
-    MakeAuthority,
-    /// Make the certificates of the nodes.
-    MakeNodesCertificates,
-    /// Make the certificate of the courier.
-    MakeCourierCertificate,
-    /// Make the one-use token.
-    MakeToken,
-    /// Let no tool take an object without an owner for its own.
-    Untrack(Tracked),
-    /// Make everything else as it should be.
-    Apply(Vec<DynamicObject>),
-    /// Bootstrap.
-    Initialise(Box<Initialise>),
-    /// Tell the cluster of a stamp key that one of its own vouches for.
-    RegisterStampKey(Signed<StampKeyStatement>),
-    /// The token has been used, and that is on record.
-    DeleteToken,
-    /// Go on as the cluster with the id `next`, made of what is left of this one.
-    Recover {
-        /// Of what.
-        recovery: Recovery,
-        /// Its id.
-        next: String,
-    },
-    /// Change something in the cluster while it works.
-    Change(Act),
-}
-
-/// Where the cluster stands, as far as it does not depend on what the steps bring.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
-    /// Its object is going away.
-    Deleting,
-    /// Somebody has to change something: reason and message.
-    Stalled(&'static str, String),
-    /// It comes into being: reason and message.
-    Forming(&'static str, String),
-    /// It exists, and something is on its way to what the spec wants: reason and message.
-    Changing(&'static str, String),
-    /// It is looked at and left alone.
-    Paused,
-    /// It exists.
-    Exists,
-}
-
-/// What is to be done.
-#[derive(Clone, Debug)]
-pub(super) struct Plan {
-    /// In this order.
-    pub steps: Vec<Step>,
-    /// Where the cluster stands.
-    pub standing: Standing,
-}
 
 /// Decides.
 pub(super) fn plan(observed: &Observed) -> Plan {
@@ -103,7 +46,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         return nothing(stalled);
     }
     let mut steps = make_secrets(observed);
-    steps.extend(unowned::tracked(observed).into_iter().map(Step::Untrack));
+    steps.extend(tracked(observed).into_iter().map(Step::Untrack));
     steps.extend(stamp_keys);
     // A node that starts without the token restores nothing.
     if can_begin(observed) {
@@ -111,7 +54,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     }
     let standing = if observed.cluster.spec.paused {
         Standing::Paused
-    } else if let Some(standing) = tls::standing(observed) {
+    } else if let Some(standing) = secrets::tls_standing(observed) {
         standing
     } else if let Some(standing) = recovery::go_on(observed, &mut steps) {
         standing
@@ -235,7 +178,7 @@ fn exists(observed: &Observed, steps: &mut Vec<Step>) -> Standing {
     steps.extend(recovery::begin(observed));
     let changes = change::next(observed);
     steps.extend(changes.iter().flat_map(|change| change.acts.clone()).map(Step::Change));
-    if let Some(standing) = recovery::standing(observed).or_else(|| named::standing(observed)) {
+    if let Some(standing) = recovery::standing(observed).or_else(|| secrets::keys_standing(observed)) {
         return standing;
     }
     let messages: Vec<_> = changes.iter().map(|change| change.message.as_str()).collect();
@@ -246,7 +189,7 @@ fn exists(observed: &Observed, steps: &mut Vec<Step>) -> Standing {
 
 /// Bootstraps once every node answers: the first one asks the others, and begins only if all of them agree.
 fn form(observed: &Observed, initialise: InitialiseFor, steps: &mut Vec<Step>) -> Standing {
-    let change = change::pods::replace_idle(observed).or_else(|| change::volumes::renew_unused(observed));
+    let change = pods::replace_idle(observed).or_else(|| volumes::renew_unused(observed));
     if let Some(Change { acts, reason, message }) = change {
         steps.extend(acts.into_iter().map(Step::Change));
         return Standing::Forming(reason, message);
@@ -270,11 +213,11 @@ fn form(observed: &Observed, initialise: InitialiseFor, steps: &mut Vec<Step>) -
         let names = Names::of(&observed.cluster);
         let (namespace, pod) = (&names.namespace, names.pod(0));
         // The backup may not fit.
-        let growing = change::volumes::grow(observed).into_iter();
+        let growing = volumes::grow(observed).into_iter();
         steps.extend(growing.flat_map(|change| change.acts).map(Step::Change));
         // It began before the spec named a backup, and restores nothing into a volume that is in use.
         if matches!(observed.answers.first(), Some(Some(answer)) if answer.cluster_id.is_none()) {
-            steps.extend(change::volumes::renew(observed, 0).map(Step::Change));
+            steps.extend(volumes::renew(observed, 0).map(Step::Change));
         }
         let message = format!("{pod} restores the backup: kubectl -n {namespace} logs {pod} -c restore");
         return Standing::Forming("Restoring", message);
@@ -346,5 +289,14 @@ fn initialise(observed: &Observed) -> Result<InitialiseFor, String> {
     }))
 }
 
+/// Everything of the cluster that could be taken for a part of an Application.
+pub(crate) fn tracked(observed: &Observed) -> Vec<Tracked> {
+    let names = Names::of(&observed.cluster);
+    let claims = observed.claims.iter().enumerate();
+    let claims = claims.filter(|(_, claim)| claim.as_ref().is_some_and(|claim| claim.is_tracked));
+    let claims = claims.map(|(ordinal, _)| Tracked::Claim(names.claim(ordinal)));
+    observed.tracked_secrets.iter().cloned().chain(claims).collect()
+}
+
 #[cfg(test)]
-pub(super) mod tests;
+pub(crate) mod tests;

@@ -1,24 +1,23 @@
 //! Says in the object's status what was found and done.
 
+mod obstacles;
+
 use confman_api::ids::Timestamp;
 use confman_api::internal::{MemberRole, NodeStatus};
 use confman_crds::{ConfmanCluster, ConfmanClusterStatus, Member};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Api, Resource as _};
 
-use super::backup;
-use super::change::members::{best_informed, is_available};
-use super::execute::Done;
 use super::governance::{DIFFERS, Governed, PENDING};
-use super::image;
+use super::members::{best_informed, is_available};
+use super::model::{Done, Observed, Plan, Standing};
 use super::names::Names;
-use super::observe::Observed;
-use super::obstacles;
-use super::plan::{Plan, Standing};
-use super::recovery;
-use super::tls;
+use super::plan::recovery;
+use super::resources::tls;
+use super::{backup, image};
 use crate::conditions::{self, Wanted};
-use crate::context::{Context, Error};
+use crate::context::Context;
+use crate::error::Error;
 use crate::report;
 
 /// Type of the condition about stamp keys.

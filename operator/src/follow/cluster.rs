@@ -10,10 +10,11 @@ use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 use tokio::time::{Instant, timeout_at};
 
-use super::Bells;
 use super::changes::Changes;
+use super::triggers::Bells;
 use crate::confman_cluster::names::Names;
-use crate::context::{Happened, Shared, with_causes};
+use crate::context::{Happened, Shared};
+use crate::error::with_causes;
 use crate::reach::{self, Reach};
 use crate::seen::SeenRequest;
 

@@ -7,8 +7,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use similar::{ChangeTag, TextDiff};
 
-use crate::context::cut;
-use crate::printable::printable;
+use crate::printable::{cut, printable};
 
 /// Longest text: a status stays small.
 const MAX_BYTES: usize = 16 * 1024;

@@ -1,32 +1,20 @@
 //! Sends the commands of a plan. Each is idempotent by the object's UID, so that none is lost or counted twice.
 
 use confman_api::client::{ClientError, CourierClient};
-use confman_api::internal::{PublishRequestView, Rejection};
-use confman_crds::{RefusedReview, Violation};
+use confman_api::internal::Rejection;
+use confman_crds::Violation;
 use kube::ResourceExt as _;
 
-use super::observe::{Observed, View};
-use super::plan::{Plan, Relay};
+use super::model::{Done, Observed, Plan, Relay, View};
 use crate::answers::{refused, whether_it_counts};
-use crate::context::{Context, Error, cut};
-use crate::reach::{Verdict, verdict};
+use crate::context::Context;
+use crate::error::Error;
+use crate::printable::cut;
+use crate::verdict::{Verdict, verdict};
 
 /// Violations in a status, and bytes of each of their texts.
 const MAX_VIOLATIONS: usize = 50;
 const MAX_TEXT_BYTES: usize = 1024;
-
-/// What came of it.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Done {
-    /// The request as the cluster has it afterwards.
-    pub request: Option<PublishRequestView>,
-    /// The submission was refused: reason and message.
-    pub refused: Option<(String, String)>,
-    /// Every review that is refused.
-    pub refused_reviews: Vec<RefusedReview>,
-    /// What the schema does not allow, where something was refused for that.
-    pub violations: Vec<Violation>,
-}
 
 /// Does it.
 pub(super) async fn execute(

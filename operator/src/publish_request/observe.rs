@@ -4,47 +4,17 @@ use std::sync::Arc;
 
 use confman_api::client::CourierClient;
 use confman_api::ids::RequestId;
-use confman_api::internal::PublishRequestView;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use kube::runtime::reflector::ObjectRef;
 use kube::{Api, ResourceExt as _};
 
-use crate::answers::Holding;
+use super::model::{NAMESPACE_MISSING, Observed, View};
 use crate::confman_cluster::names::Names;
-use crate::context::{Context, Error, cut, with_causes};
+use crate::context::Context;
+use crate::error::{Error, with_causes};
+use crate::printable::cut;
 use crate::reach::{self, CLUSTER_UNAVAILABLE, Reach};
 use crate::seen::SeenRequest;
-
-/// Why nobody can be asked about a request whose config namespace is not there.
-pub(super) const NAMESPACE_MISSING: &str = "NamespaceMissing";
-
-/// Everything that a plan is made from.
-#[derive(Clone, Debug)]
-pub(super) struct Observed {
-    /// The object.
-    pub object: PublishRequest,
-    /// Its UID as an id.
-    pub id: RequestId,
-    /// What the cluster knows, or why it cannot be asked.
-    pub view: View,
-    /// Revision of the namespace, as last reported.
-    pub revision: Option<i64>,
-    /// What the cluster has answered of late.
-    pub answers: Holding,
-}
-
-/// What the cluster knows.
-#[derive(Clone, Debug)]
-pub(super) enum View {
-    /// It was submitted.
-    Known(Box<PublishRequestView>),
-    /// It was not.
-    Unknown,
-    /// It was made for a cluster that this one has taken the place of, and is not among what was kept.
-    Lost,
-    /// It cannot be asked: reason and message.
-    NotYet(&'static str, String),
-}
 
 /// What looking brought.
 pub(super) enum Looked {

@@ -6,39 +6,13 @@ use confman_api::internal::{
     WithdrawRequest,
 };
 use confman_api::principal::Principal;
-use confman_crds::{RefusedReview, Review};
+use confman_crds::Review;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::observe::{Observed, View};
+use super::model::{Observed, Plan, Relay, View};
 use crate::answers::{objections_first, refused, whether_it_counts};
-use crate::reach::Verdict;
 use crate::translate;
-
-/// What is to be done.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum Plan {
-    /// The object is going away; the sweep finds it gone.
-    Nothing,
-    /// Another object must change first: reason and message.
-    Wait(&'static str, String),
-    /// Nobody can do anything with this object: reason and message.
-    Stall(&'static str, String),
-    /// The cluster does not know it yet.
-    Submit(Box<SubmitRequest>),
-    /// Each review that the cluster has not recorded.
-    Relay(Vec<Relay>),
-}
-
-/// What to do about one review.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum Relay {
-    /// Tell the cluster.
-    Review(Review, Box<ReviewRequest>),
-    /// Tell the cluster that the requester takes it back.
-    Withdraw(Review, Box<WithdrawRequest>),
-    /// It was refused, or cannot even be sent.
-    Refused(RefusedReview),
-}
+use crate::verdict::Verdict;
 
 /// Decides.
 pub(super) fn plan(observed: &Observed) -> Plan {

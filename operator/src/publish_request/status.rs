@@ -7,11 +7,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Api, Resource as _, ResourceExt as _};
 
 use super::changes;
-use super::execute::Done;
-use super::observe::{NAMESPACE_MISSING, Observed};
-use super::plan::Plan;
+use super::model::{Done, NAMESPACE_MISSING, Observed, Plan};
 use crate::conditions::{self, Wanted};
-use crate::context::{Context, Error};
+use crate::context::Context;
+use crate::error::Error;
 use crate::report;
 use crate::seen::SeenRequest;
 

@@ -14,11 +14,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
 
-use crate::confman_cluster::names::is_config_map_of_a_cluster;
-use crate::context::FIELD_MANAGER;
-
-/// Why a projection is not as it should be: reason and message of its condition.
-pub(in crate::config_namespace) type Trouble = (&'static str, String);
+use crate::config_namespace::model::Trouble;
+use crate::confman_cluster::names::{FIELD_MANAGER, is_config_map_of_a_cluster};
 
 /// What is to be done.
 #[derive(Clone, Debug, PartialEq)]

@@ -4,15 +4,13 @@ use std::sync::LazyLock;
 
 use confman_api::ids::Timestamp;
 use confman_api::internal::{BackupStatus, MemberRole, NodeStatus, StampKey};
+use confman_api::stamp::{Signed, StampKeyStatement};
 use confman_crds::{ConfmanCluster, Storage};
 use serde_json::{Value, json};
 
-use super::super::change::pods::PodSeen;
-use super::super::children::{Surroundings, children};
-use super::super::named::{Missing, Purpose};
-use super::super::settings;
-use super::super::tls::Shown;
 use super::*;
+use crate::confman_cluster::model::{Missing, PodSeen, Purpose, Recovery, Shown, Surroundings};
+use crate::confman_cluster::resources::{children, settings};
 use crate::courier::parse_elsewhere;
 use crate::service_accounts::TokenIssuer;
 
@@ -29,7 +27,7 @@ static SURROUNDINGS: LazyLock<Surroundings<'_>> = LazyLock::new(|| Surroundings 
 });
 
 /// Three nodes that are starting, and everything else as it should be.
-pub(in crate::confman_cluster) fn observed() -> Observed {
+pub(crate) fn observed() -> Observed {
     let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
         "metadata": {"name": "demo", "namespace": "apps", "uid": "cluster-1"},
         "spec": {"replicas": 3, "image": "confman-node:1", "rootAdmins": ["user:platform"],
@@ -68,7 +66,7 @@ pub(in crate::confman_cluster) fn observed() -> Observed {
     }
 }
 
-pub(in crate::confman_cluster) fn answer(leader: Option<&str>, cluster_id: Option<&str>) -> NodeStatus {
+pub(crate) fn answer(leader: Option<&str>, cluster_id: Option<&str>) -> NodeStatus {
     NodeStatus {
         node_id: "1".to_owned(),
         cluster_id: cluster_id.map(|id| ClusterId::parse(id).expect("an id")),

@@ -10,11 +10,10 @@ use confman_crds::{PublishRequest, PublishRequestStatus};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Value, json};
 
-use super::super::execute::Done;
-use super::super::observe::NAMESPACE_MISSING;
-use super::super::{events, status};
 use super::*;
 use crate::answers::Holding;
+use crate::publish_request::model::{Done, NAMESPACE_MISSING};
+use crate::publish_request::{events, status};
 
 const DIGEST: &str = "sha256:1111111111111111111111111111111111111111111111111111111111111111";
 

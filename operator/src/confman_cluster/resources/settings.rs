@@ -1,0 +1,220 @@
+//! What of the spec reaches the pods: the environment of the nodes, where they run, and a digest that tells whether a pod was
+//! made with other settings.
+//!
+//! The digest is of the spec alone. A newer operator may write another template: pods get it when they are replaced for a
+//! reason of their own, and none restarts because of it.
+
+use confman_api::digest::Digest;
+use confman_crds::{ConfmanCluster, ConfmanClusterSpec, Placement, Tracing};
+use serde_json::{Value, json};
+
+use crate::hex;
+
+/// Annotation of a pod: digest of the settings that it was made with.
+pub(crate) const SETTINGS: &str = "confman.io/settings";
+/// Label that tells machines apart.
+const HOST: &str = "kubernetes.io/hostname";
+/// Fields of the spec that no pod depends on.
+const OUTSIDE: [&str; 11] = [
+    "replicas",
+    "rootAdmins",
+    "defaults",
+    "identity",
+    "delegations",
+    "storage",
+    "volumes",
+    "paused",
+    "requests",
+    "adoptClusterId",
+    "serviceAccountAnnotations",
+];
+/// Fields of `tls` that only certificates depend on, which nodes take up while they run.
+const OUTSIDE_OF_TLS: [&str; 2] = ["hosts", "issuerRef"];
+
+/// Digest of everything in the spec that pods are made from.
+pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
+    let mut settings = json!(spec);
+    let leave_out = |settings: Option<&mut Value>, outside: &[&str]| {
+        if let Some(fields) = settings.and_then(Value::as_object_mut) {
+            fields.retain(|name, _| !outside.contains(&name.as_str()));
+        }
+    };
+    leave_out(settings.get_mut("tls"), &OUTSIDE_OF_TLS);
+    leave_out(Some(&mut settings), &OUTSIDE);
+    hex::encode(Digest::of(settings.to_string().as_bytes()).as_bytes())[..16].to_owned()
+}
+
+/// Variables of the node's program that the spec sets; each unset one has the program's own default.
+pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<Value> {
+    let raft = spec.raft.unwrap_or_default();
+    let limits = spec.limits.unwrap_or_default();
+    let observability = spec.observability.clone().unwrap_or_default();
+    let networks = spec.webhooks.as_ref().map(|webhooks| webhooks.allow.join(","));
+    let number = |number: Option<i64>| number.map(|number| number.to_string());
+    let variables = [
+        ("CONFMAN_SNAPSHOT_LOG_BYTES", number(raft.snapshot_log_bytes)),
+        ("CONFMAN_KEEP_LOG_ENTRIES", number(raft.keep_log_entries)),
+        ("CONFMAN_HEARTBEAT_MILLISECONDS", number(raft.heartbeat_milliseconds)),
+        (
+            "CONFMAN_ELECTION_TIMEOUT_MILLISECONDS",
+            number(raft.election_timeout_milliseconds),
+        ),
+        ("CONFMAN_DISK_RESERVE_BYTES", number(limits.disk_reserve_bytes)),
+        ("CONFMAN_LOGIN_FAILURES", number(limits.login_failures)),
+        (
+            "CONFMAN_WEBHOOK_ALLOW",
+            networks.filter(|networks| !networks.is_empty()),
+        ),
+        ("CONFMAN_LOG", observability.log),
+    ];
+    let set = variables.into_iter().filter_map(|(name, value)| Some((name, value?)));
+    let set = set.map(|(name, value)| variable(name, &value));
+    set.chain(observability.tracing.iter().flat_map(tracing)).collect()
+}
+
+/// The standard variables of OpenTelemetry.
+fn tracing(tracing: &Tracing) -> Vec<Value> {
+    let Tracing {
+        endpoint,
+        sampling_rate_per_million,
+        headers_secret_ref,
+    } = tracing;
+    let mut variables = vec![variable("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint)];
+    if let Some(rate) = sampling_rate_per_million {
+        variables.push(variable("OTEL_TRACES_SAMPLER", &"parentbased_traceidratio"));
+        variables.push(variable("OTEL_TRACES_SAMPLER_ARG", &(f64::from(*rate) / 1e6)));
+    }
+    variables.extend(headers_secret_ref.iter().map(|secret| {
+        json!({"name": "OTEL_EXPORTER_OTLP_HEADERS",
+            "valueFrom": {"secretKeyRef": {"name": secret.name, "key": "headers"}}})
+    }));
+    variables
+}
+
+/// Fields of the pod that say where it may run; `selector` finds the pods of the cluster.
+pub(crate) fn placement(cluster: &ConfmanCluster, selector: &Value) -> Value {
+    let Placement {
+        node_selector,
+        tolerations,
+        affinity,
+        topology_spread_constraints,
+        priority_class_name,
+    } = cluster.spec.placement.clone().unwrap_or_default();
+    let selector = json!({"matchLabels": selector});
+    let mut spread: Vec<_> = topology_spread_constraints
+        .iter()
+        .map(|constraint| json!(constraint))
+        .collect();
+    if spread.is_empty() {
+        let evenly = |key: &str| json!({"topologyKey": key, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"});
+        spread = [HOST, "topology.kubernetes.io/zone"].map(evenly).into();
+    }
+    for constraint in &mut spread {
+        constraint["labelSelector"] = selector.clone();
+    }
+    let mut fields = json!({"topologySpreadConstraints": spread});
+    if !node_selector.is_empty() {
+        fields["nodeSelector"] = json!(node_selector);
+    }
+    if !tolerations.is_empty() {
+        fields["tolerations"] = json!(tolerations);
+    }
+    if let Some(affinity) = affinity {
+        fields["affinity"] = json!(affinity);
+    }
+    // Of a machine that lacks one of the keys above the scheduler counts neither, and many have no zone.
+    if topology_spread_constraints.is_empty() && fields.pointer("/affinity/podAntiAffinity").is_none() {
+        let apart = json!({"weight": 100, "podAffinityTerm": {"topologyKey": HOST, "labelSelector": selector}});
+        fields["affinity"]["podAntiAffinity"] = json!({"preferredDuringSchedulingIgnoredDuringExecution": [apart]});
+    }
+    if let Some(name) = priority_class_name {
+        fields["priorityClassName"] = json!(name);
+    }
+    fields
+}
+
+pub(crate) fn variable(name: &str, value: &dyn ToString) -> Value {
+    json!({"name": name, "value": value.to_string()})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn spec(more: Value) -> ConfmanClusterSpec {
+        let mut spec = json!({"image": "confman-node:1", "rootAdmins": ["user:platform"]});
+        if let (Some(spec), Value::Object(more)) = (spec.as_object_mut(), more) {
+            spec.extend(more);
+        }
+        serde_json::from_value(spec).expect("a spec")
+    }
+
+    #[test]
+    fn only_what_pods_are_made_from_makes_them_outdated() {
+        let plain = digest(&spec(json!({})));
+        for same in [
+            json!({"replicas": 5}),
+            json!({"storage": {"size": "20Gi"}}),
+            json!({"paused": true}),
+            json!({"requests": {"ttlAfterFinished": "72h"}}),
+            json!({"serviceAccountAnnotations": {"iam.gke.io/gcp-service-account": "confman"}}),
+        ] {
+            assert_eq!(digest(&spec(same.clone())), plain, "{same}");
+        }
+        let secured = |more: Value| digest(&spec(json!({ "tls": more })));
+        assert_eq!(
+            secured(json!({"mode": "managed", "hosts": ["config.example.com"]})),
+            secured(json!({"mode": "managed"}))
+        );
+        for other in [
+            json!({"image": "confman-node:2"}),
+            json!({"resources": {"limits": {"memory": "1Gi"}}}),
+            json!({"raft": {"keepLogEntries": 5}}),
+            json!({"placement": {"priorityClassName": "important"}}),
+            json!({"webhooks": {"allow": ["10.96.0.10/32"]}}),
+            json!({"tls": {"mode": "managed"}}),
+            json!({"imagePullSecrets": [{"name": "registry"}]}),
+            json!({"metadata": {"labels": {"team": "platform"}}}),
+            json!({"restoreFrom": {"source": {"url": "s3://backups/confman"}}}),
+        ] {
+            assert_ne!(digest(&spec(other.clone())), plain, "{other}");
+        }
+        // A digest that changes with the operator would restart every pod of every cluster.
+        assert_eq!(plain, "acc40c9f835c08c8");
+    }
+
+    #[test]
+    fn nodes_get_the_settings_that_are_given_and_no_others() {
+        assert_eq!(environment(&spec(json!({}))), [] as [Value; 0]);
+        let given = json!({"raft": {"keepLogEntries": 5, "heartbeatMilliseconds": 300, "electionTimeoutMilliseconds": 900},
+            "observability": {"log": "debug", "tracing": {"endpoint": "https://collector:4317",
+                "samplingRatePerMillion": 2500, "headersSecretRef": {"name": "collector"}}},
+            "webhooks": {"allow": ["10.96.0.10/32", "fd00::/8"]}});
+        let wanted = [
+            json!({"name": "CONFMAN_KEEP_LOG_ENTRIES", "value": "5"}),
+            json!({"name": "CONFMAN_HEARTBEAT_MILLISECONDS", "value": "300"}),
+            json!({"name": "CONFMAN_ELECTION_TIMEOUT_MILLISECONDS", "value": "900"}),
+            json!({"name": "CONFMAN_WEBHOOK_ALLOW", "value": "10.96.0.10/32,fd00::/8"}),
+            json!({"name": "CONFMAN_LOG", "value": "debug"}),
+            json!({"name": "OTEL_EXPORTER_OTLP_ENDPOINT", "value": "https://collector:4317"}),
+            json!({"name": "OTEL_TRACES_SAMPLER", "value": "parentbased_traceidratio"}),
+            json!({"name": "OTEL_TRACES_SAMPLER_ARG", "value": "0.0025"}),
+            json!({"name": "OTEL_EXPORTER_OTLP_HEADERS",
+                "valueFrom": {"secretKeyRef": {"name": "collector", "key": "headers"}}}),
+        ];
+        assert_eq!(environment(&spec(given)), wanted);
+    }
+
+    #[test]
+    fn pods_avoid_each_other_s_machines_unless_the_spec_says_how_to_spread_them() {
+        let avoid = |said: Value| {
+            let cluster = ConfmanCluster::new("demo", spec(json!({"placement": said})));
+            placement(&cluster, &json!({"app": "demo"}))["affinity"]["podAntiAffinity"]
+                .to_string()
+                .contains(HOST)
+        };
+        assert!(avoid(json!({})));
+        let racks = json!({"topologyKey": "rack", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"});
+        assert!(!avoid(json!({"topologySpreadConstraints": [racks]})));
+    }
+}
