@@ -27,7 +27,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use self::args::AdmissionArgs;
-use crate::observe_port;
+use crate::telemetry;
 
 pub use certificate::ServingCertificate;
 pub use lookup::Lookup;
@@ -53,7 +53,7 @@ pub struct Listeners {
 /// Runs the service until it is told to stop.
 pub async fn run(args: AdmissionArgs) -> anyhow::Result<()> {
     let client = Client::try_default().await.context("find the Kubernetes API server")?;
-    let stop = crate::signal::stop_on_signal()?;
+    let stop = crate::runtime::signal::stop_on_signal()?;
     let listen = async |address: SocketAddr| {
         let bound = TcpListener::bind(address).await;
         bound.with_context(|| format!("listen on {address}"))
@@ -93,7 +93,7 @@ pub async fn operate(
     // Probes are answered until the last review is.
     let ended = CancellationToken::new();
     let _ends = ended.clone().drop_guard();
-    tokio::spawn(observe_port::serve_until_left(
+    tokio::spawn(telemetry::server::serve_until_left(
         listeners.observe,
         metrics.exposition.clone(),
         stop.clone(),

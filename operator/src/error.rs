@@ -27,7 +27,7 @@ pub enum Error {
     Courier(#[from] CourierError),
     /// A certificate.
     #[error("make certificates")]
-    Certificate(#[from] crate::confman_cluster::certificates::CertificateError),
+    Certificate(#[from] crate::certificates::CertificateError),
     /// A Secret of ours does not hold what it should.
     #[error("Secret {name} is damaged: {detail}")]
     DamagedSecret {

@@ -1,19 +1,19 @@
 //! `confman-operator`: controllers for the three kinds, and the admission service.
 
 use clap::Parser as _;
-use confman_operator::args::{Args, Command};
-use confman_operator::run_args::RunConfig;
+use confman_operator::cli::args::{Args, Command};
+use confman_operator::runtime::args::RunConfig;
 
 fn main() -> anyhow::Result<()> {
     let Args { command, node_image } = Args::parse();
-    confman_operator::logs::init()?;
+    confman_operator::telemetry::logs::init()?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(async {
         match command {
-            Command::Run(args) => confman_operator::run::run(RunConfig { args, node_image }).await,
+            Command::Run(args) => confman_operator::cli::run::run(RunConfig { args, node_image }).await,
             Command::Admission(args) => confman_operator::admission::run(args).await,
-            Command::Check(args) => confman_operator::check::run(&args.namespace).await,
-            Command::Crds => confman_operator::args::print_crds(),
+            Command::Check(args) => confman_operator::cli::check::run(&args.namespace).await,
+            Command::Crds => confman_operator::cli::args::print_crds(),
         }
     })
 }

@@ -4,8 +4,8 @@
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::{ConfigValue, ValueType};
 use confman_crds::{ConfigNamespace, PublishRequest};
-use confman_operator::publish_request::changes;
-use confman_operator::translate;
+use confman_translate as translate;
+use confman_translate::changes;
 
 use crate::connection::Connection;
 use crate::failure::{Failure, Kind};

@@ -8,7 +8,7 @@ use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
 use confman_crds::{
     ClusterRef, ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP, PendingGovernance, RefusedReview, Review,
 };
-use confman_operator::governance::is_cut;
+use confman_translate::pending::is_cut;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{Resource, ResourceExt as _};

@@ -6,7 +6,7 @@ use confman_api::digest::{Content, Digest, content_digest};
 use confman_api::ids::{ClusterId, NamespacePath};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest, PublishRequestStatus};
-use confman_operator::translate;
+use confman_translate as translate;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 

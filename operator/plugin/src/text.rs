@@ -1,6 +1,6 @@
 //! Text that others wrote, and numbers, as a terminal may show them.
 
-use confman_operator::printable::printable;
+use confman_translate::text::printable;
 use jiff::Timestamp;
 
 /// `text` without anything that a terminal would obey instead of show, or that nobody sees: others wrote it.

@@ -9,7 +9,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::digest::spec_digest;
 use confman_api::value::ConfigValue;
 use confman_crds::{PublishRequest, PublishRequestSpec};
-use confman_operator::translate;
+use confman_translate as translate;
 use serde_json::{Value, json};
 
 use crate::candidates;

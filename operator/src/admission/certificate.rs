@@ -20,7 +20,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::args::AdmissionArgs;
 use super::webhook_configuration;
-use crate::confman_cluster::certificates::Authority;
+use crate::certificates::Authority;
 
 const NAME: &str = "confman-admission-tls";
 const CA: &str = "ca.crt";

@@ -5,7 +5,7 @@ use confman_crds::ConfigNamespace;
 use super::governance::{self, Cluster, Reviewed, Written};
 use super::review::{Answer, Denied, Request, parse};
 use super::state::Admission;
-use crate::translate;
+use confman_translate as translate;
 
 /// Somebody writes a namespace: stamps the governance fields if they are new, and keeps the stamp if they are not.
 pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> Answer {

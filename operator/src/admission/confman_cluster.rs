@@ -8,7 +8,7 @@ use super::governance::{self, Cluster, Reviewed, Written};
 use super::lookup::Recipient;
 use super::review::{Answer, Denied, Request, parse};
 use super::state::Admission;
-use crate::translate;
+use confman_translate as translate;
 
 /// Somebody changes a cluster: stamps the governance fields if they are new, and keeps the stamp if they are not.
 pub(super) fn on_update(admission: &Admission, request: &Request<'_>) -> Answer {

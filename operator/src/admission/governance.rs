@@ -12,7 +12,7 @@ use serde_json::json;
 use super::lookup::Recipient;
 use super::review::{Add, Answer, Denied, Request, UserInfo, check_text};
 use super::state::Admission;
-use crate::translate;
+use confman_translate as translate;
 
 /// Governance fields that somebody writes.
 pub(super) struct Written<'a> {

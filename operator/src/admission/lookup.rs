@@ -9,7 +9,7 @@ use kube::api::PostParams;
 use kube::{Api, Client, ResourceExt as _};
 
 use super::review::{Denied, Request, UserInfo};
-use crate::confman_cluster::names::cluster_id;
+use crate::names::cluster_id;
 
 /// The cluster whose nodes a stamp is for.
 #[derive(Clone, Debug, PartialEq, Eq)]

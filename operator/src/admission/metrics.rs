@@ -11,7 +11,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::review::Answer;
-use crate::metrics::Exposition;
+use crate::telemetry::metrics::Exposition;
 
 /// The API server gives up after ten seconds.
 const DURATIONS: [f64; 8] = [0.005, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 10.0];
@@ -102,11 +102,11 @@ impl Metrics {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metrics::Kind;
+    use crate::telemetry::metrics::Kind;
 
     /// Both programs' metrics; one with labels appears with its first event.
     fn exposition() -> String {
-        let metrics = crate::metrics::Metrics::default();
+        let metrics = crate::telemetry::metrics::Metrics::default();
         metrics.reconciled(Kind::ConfmanCluster, false, Duration::ZERO);
         metrics.objects(Kind::ConfmanCluster, &[]);
         let admission = Metrics::default();

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::review::{Add, Answer, Denied, Request, UserInfo, check_text, parse};
 use super::state::Admission;
-use crate::translate::{self, FieldError, check_depth};
+use confman_translate::{self as translate, FieldError, check_depth};
 
 /// Nothing of an object is nested deeper, `metadata.managedFields` included.
 const MAX_OBJECT_DEPTH: usize = 100;

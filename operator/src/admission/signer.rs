@@ -20,7 +20,7 @@ use super::clock;
 use super::lookup::Recipient;
 use super::review::{Denied, UserInfo};
 use super::ring::Ring;
-use crate::confman_cluster::names::{FIELD_MANAGER, cluster_id};
+use crate::names::{FIELD_MANAGER, cluster_id};
 use crate::stamp_keys::{NAME, PUBLIC_ENTRY, VOUCHERS_ENTRY};
 
 /// Entry of the Secret: the keys with their secret halves.

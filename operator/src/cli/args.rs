@@ -1,0 +1,52 @@
+//! Command line; every option can come from the environment too.
+
+use std::io::Write as _;
+
+use clap::builder::NonEmptyStringValueParser;
+use clap::{Parser, Subcommand};
+
+use crate::admission::args::AdmissionArgs;
+use crate::runtime::args::{DEFAULT_NODE_IMAGE, RunArgs};
+
+/// The Kubernetes operator of Confman.
+#[derive(Debug, Parser)]
+#[command(name = "confman-operator", version, about)]
+pub struct Args {
+    /// What to do.
+    #[command(subcommand)]
+    pub command: Command,
+    /// Node image for new clusters that omit `spec.image`. Existing clusters keep their image.
+    #[arg(long, global = true, env = "CONFMAN_NODE_IMAGE", default_value = DEFAULT_NODE_IMAGE,
+        value_parser = NonEmptyStringValueParser::new())]
+    pub node_image: String,
+}
+
+/// What the program can do.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Run the controllers.
+    Run(RunArgs),
+    /// Run the admission service, which stamps who asked for what.
+    Admission(AdmissionArgs),
+    /// Ask Kubernetes whether operator, admission and policies do their work.
+    Check(CheckArgs),
+    /// Print the CustomResourceDefinitions.
+    Crds,
+}
+
+/// Options of `check`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct CheckArgs {
+    /// Kubernetes namespace in which Confman is installed.
+    #[arg(long, env = "CONFMAN_NAMESPACE", default_value = "confman-system")]
+    pub namespace: String,
+}
+
+/// Prints the definitions for `kubectl apply -f -`.
+pub fn print_crds() -> anyhow::Result<()> {
+    let mut out = std::io::stdout().lock();
+    for manifest in confman_crds::manifest::all()? {
+        writeln!(out, "---\n{}", manifest.yaml)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,143 @@
+//! On-demand backups, and the `BackupSucceeded` condition.
+
+use std::time::Duration;
+
+use confman_api::ids::Timestamp;
+use confman_api::internal::{MemberRole, NodeStatus};
+use confman_crds::ConfmanCluster;
+use kube::ResourceExt as _;
+
+use super::model::Observed;
+use crate::error::with_causes;
+use crate::runtime::conditions::Wanted;
+use crate::runtime::context::Context;
+
+const CONDITION: &str = "BackupSucceeded";
+/// A backup takes a while, and one may fail and be taken again.
+const SLACK: Duration = Duration::from_hours(1);
+
+/// Annotation of a cluster: a time, and there is to be a backup that is not older.
+const AFTER: &str = "confman.io/backup-after";
+/// Nodes forget what they know of backups when they restart: somebody who asked long ago has what they wanted.
+const ASKED_LATELY: Duration = Duration::from_hours(1);
+
+/// Clocks differ: one that was taken so short a time ago may be newer than it says, and is not followed by another yet.
+const BETWEEN_TWO: Duration = Duration::from_mins(2);
+
+/// Lets the leader take a backup if somebody wants one now. The condition tells how it ended.
+pub(super) async fn take_if_wanted(observed: &Observed, context: &Context) {
+    let now = Timestamp::from_millis(crate::runtime::conditions::now().0.as_millisecond());
+    if !is_wanted(&observed.cluster, &observed.answers, now) {
+        return;
+    }
+    let leads = |answer: &Option<NodeStatus>| answer.as_ref().is_some_and(|status| status.role == MemberRole::Leader);
+    let nodes = observed.nodes.iter().zip(&observed.answers);
+    let Some((leader, _)) = nodes.into_iter().find(|(_, answer)| leads(answer)) else {
+        return;
+    };
+    let (cluster, pod) = (observed.cluster.name_any(), &leader.pod);
+    let courier = context.couriers.get(&observed.cluster).await;
+    let Some(courier) = courier.ok().and_then(|courier| courier.only(&leader.courier_url).ok()) else {
+        return;
+    };
+    match courier.begin_backup().await {
+        Ok(_) => tracing::info!(cluster, pod, "somebody wants a backup now"),
+        Err(error) => tracing::warn!(cluster, pod, error = with_causes(&error), "a backup is not begun"),
+    }
+}
+
+/// Whether the annotation asks for a newer backup than there is. One that failed since is an answer, too.
+fn is_wanted(cluster: &ConfmanCluster, answers: &[Option<NodeStatus>], now: Timestamp) -> bool {
+    let after = cluster
+        .annotations()
+        .get(AFTER)
+        .and_then(|text| Timestamp::parse(text).ok());
+    let (Some(after), Some(_)) = (after, &cluster.spec.backup) else {
+        return false;
+    };
+    let since = |at: Timestamp| u64::try_from(now.as_millis() - at.as_millis()).map(Duration::from_millis);
+    let told = answers.iter().flatten().map(|answer| &answer.backup);
+    let ended = told.flat_map(|backup| [backup.last_at, backup.failed.as_ref().map(|failed| failed.at)]);
+    let is_answer = |at: Timestamp| at >= after || since(at).is_ok_and(|since| since < BETWEEN_TWO);
+    since(after).is_ok_and(|asked| asked < ASKED_LATELY) && !ended.flatten().any(is_answer)
+}
+
+/// Whether backups are taken as the spec wants; none where it wants none.
+pub(super) fn condition(cluster: &ConfmanCluster, answers: &[Option<NodeStatus>], now: Timestamp) -> Option<Wanted> {
+    let interval = cluster.spec.backup.as_ref()?.interval_seconds;
+    if let Some(Err(error)) = cluster.annotations().get(AFTER).map(|text| Timestamp::parse(text)) {
+        return Some(Wanted::new(
+            CONDITION,
+            "False",
+            "InvalidTime",
+            format!("annotation {AFTER}: {error}"),
+        ));
+    }
+    let told = || answers.iter().flatten().map(|answer| &answer.backup);
+    let newest = told().filter_map(|backup| backup.last_at).max();
+    let failed = told()
+        .filter_map(|backup| backup.failed.as_ref())
+        .max_by_key(|failed| failed.at);
+    let said = |status, reason, message| Some(Wanted::new(CONDITION, status, reason, message));
+    if let Some(failed) = failed.filter(|failed| Some(failed.at) > newest) {
+        let before = newest.map_or_else(|| "there is none".to_owned(), |at| format!("the newest one is of {at}"));
+        return said("False", "Failed", format!("{}; {before}", failed.error));
+    }
+    let Some(newest) = newest else {
+        return said(
+            "Unknown",
+            "NoneYet",
+            "the nodes know of none since they started".to_owned(),
+        );
+    };
+    let age = Duration::from_millis(u64::try_from(now.as_millis() - newest.as_millis()).unwrap_or(0));
+    let limit = Duration::from_secs(u64::try_from(interval).unwrap_or(0)) + SLACK;
+    if interval > 0 && age > limit {
+        return said("False", "TooOld", format!("the newest backup is of {newest}"));
+    }
+    said("True", "Taken", format!("the newest backup is of {newest}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_api::internal::{BackupStatus, FailedBackup};
+    use serde_json::json;
+
+    use super::*;
+    use crate::controllers::cluster::plan::tests::answer;
+
+    #[test]
+    fn a_backup_is_wanted_until_one_is_taken_or_failed_after_the_time_that_was_asked_for() {
+        let at = |minute: i64| Timestamp::from_millis(minute * 60_000);
+        let cluster = |after: &str| -> ConfmanCluster {
+            let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
+                "metadata": {"name": "demo", "annotations": {AFTER: after}},
+                "spec": {"image": "node", "rootAdmins": ["user:ada"], "backup": {"destination": {"url": "s3://backups/a"}}}});
+            serde_json::from_value(cluster).expect("a cluster")
+        };
+        let wanted = |last: Option<i64>, failed: Option<i64>, now: i64| {
+            let failed = failed.map(|minute| FailedBackup {
+                at: at(minute),
+                error: "no room".to_owned(),
+            });
+            let backup = BackupStatus {
+                last_at: last.map(at),
+                failed,
+            };
+            let status = NodeStatus {
+                backup,
+                ..answer(None, None)
+            };
+            is_wanted(&cluster("1970-01-01T00:10:00Z"), &[None, Some(status)], at(now))
+        };
+        assert!(wanted(None, None, 11));
+        assert!(wanted(Some(9), Some(8), 11));
+        assert!(!wanted(Some(9), None, 10), "the leader's clock may be behind");
+        assert!(!wanted(Some(11), None, 12));
+        assert!(!wanted(None, Some(11), 12));
+        assert!(!wanted(None, None, 9), "not before its time");
+        assert!(!wanted(None, None, 80), "nodes that restarted have forgotten it");
+        let told = condition(&cluster("now"), &[], at(11)).expect("it has backups");
+        assert_eq!(told.reason, "InvalidTime");
+    }
+}

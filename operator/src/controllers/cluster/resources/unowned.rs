@@ -1,0 +1,62 @@
+//! The CA, the courier's certificate and the volumes outlive the object on purpose, so they have no owner. Argo CD may track what
+//! belongs to an Application by a label with its name, and deletes what has the label, no owner, and no file in Git. So Secrets go
+//! without that label. Claims have it from their `StatefulSet`, and say instead that they stay.
+
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
+use kube::ResourceExt as _;
+use serde_json::{Value, json};
+
+use crate::controllers::cluster::model::Tracked;
+
+/// The label.
+const INSTANCE: &str = "app.kubernetes.io/instance";
+/// Annotation that tells Argo CD what not to do with an object.
+const SYNC_OPTIONS: &str = "argocd.argoproj.io/sync-options";
+
+/// Those of `all` labels of a cluster that its Secrets have.
+pub(crate) fn labels(mut all: Value) -> Value {
+    if let Value::Object(all) = &mut all {
+        all.remove(INSTANCE);
+    }
+    all
+}
+
+/// Those of `secrets`, which have no owner, that an earlier operator gave the label.
+pub(crate) fn secrets(secrets: [&Option<Secret>; 2]) -> Vec<Tracked> {
+    let all = secrets.into_iter().flatten();
+    let tracked = all.filter(|secret| secret.labels().contains_key(INSTANCE));
+    tracked.map(|secret| Tracked::Secret(secret.name_any())).collect()
+}
+
+/// Whether `claim` stays when its `StatefulSet` goes, and does not say so.
+pub(crate) fn is_tracked(claim: &PersistentVolumeClaim) -> bool {
+    claim.owner_references().is_empty() && !claim.annotations().contains_key(SYNC_OPTIONS)
+}
+
+pub(crate) fn untrack_patch(tracked: &Tracked) -> Value {
+    match tracked {
+        Tracked::Secret(_) => json!({"metadata": {"labels": {INSTANCE: null}}}),
+        Tracked::Claim(_) => json!({"metadata": {"annotations": {
+            SYNC_OPTIONS: "Prune=false,Delete=false",
+            // Or the Application would be out of sync for as long as there are volumes.
+            "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+        }}}),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_claim_that_outlives_its_stateful_set_says_that_it_stays() {
+        let claim = |metadata: Value| -> PersistentVolumeClaim {
+            serde_json::from_value(json!({"metadata": metadata})).expect("a claim")
+        };
+        assert!(is_tracked(&claim(json!({"labels": {INSTANCE: "demo"}}))));
+        let change = untrack_patch(&Tracked::Claim("data-demo-0".to_owned()));
+        assert!(!is_tracked(&claim(change["metadata"].clone())));
+        let owner = json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "demo", "uid": "u"}]);
+        assert!(!is_tracked(&claim(json!({"ownerReferences": owner}))));
+    }
+}

@@ -1,0 +1,144 @@
+//! What config namespaces and clusters share where somebody changes their governance: what admins say about looser one is relayed
+//! to the cluster, which alone counts it, and a stamp that does not hold can be had anew.
+
+use confman_api::client::CourierClient;
+use confman_api::internal::{Decision, ReviewOf, ReviewRequest};
+use confman_api::principal::Principal;
+use confman_api::projection::PendingGovernance;
+use confman_crds::{GOVERNANCE_STAMP, RefusedReview, Review, STAMP_AGAIN};
+use confman_translate as translate;
+use kube::{Resource, ResourceExt as _};
+
+use crate::error::Error;
+use crate::node_client::answers::{Answers, objections_first, refused, whether_it_counts};
+use crate::node_client::verdict::{Verdict, verdict};
+
+/// What somebody with the right to govern does to have an object stamped anew.
+pub fn how_to_stamp_again<K: Resource<DynamicType = ()>>(object: &K) -> String {
+    format!(
+        "To have it stamped in your name: kubectl -n {} annotate {} {} {GOVERNANCE_STAMP}={STAMP_AGAIN} --overwrite",
+        object.namespace().unwrap_or_default(),
+        K::kind(&()).to_lowercase(),
+        object.name_any()
+    )
+}
+
+/// What another admin does to agree to looser governance of an object.
+pub fn how_to_agree<K: Resource<DynamicType = ()>>(object: &K) -> String {
+    let kind = K::kind(&()).to_lowercase();
+    format!(
+        "kubectl confman -n {} approve {kind}/{}",
+        object.namespace().unwrap_or_default(),
+        object.name_any()
+    )
+}
+
+/// Why the cluster refuses what an object asks for, with what to do where only a fresh stamp helps.
+pub fn advised<K: Resource<DynamicType = ()>>(object: &K, reason: &str, message: &str) -> String {
+    match reason {
+        "InvalidStamp" | "StaleGovernanceStamp" | "UnknownStampKey" | "StampKeyExpired" => {
+            format!("{message}. {}", how_to_stamp_again(object))
+        }
+        _ => message.to_owned(),
+    }
+}
+
+/// Sends every review of `pending` that the cluster does not know; gives those that it refuses. `uid` is that of the object, and
+/// `revision` moves when a refusal may no longer hold.
+pub async fn relay(
+    (uid, revision): (&str, Option<i64>),
+    reviews: &[Review],
+    pending: &PendingGovernance,
+    (courier, answers): (&CourierClient, &Answers),
+) -> Result<Vec<RefusedReview>, Error> {
+    let mut all_refused = Vec::new();
+    let known = answers.of(uid);
+    for review in objections_first(reviews.iter().filter(|review| is_open(review, pending))) {
+        let question = whether_it_counts(review, revision);
+        let answer = match (known.to(question), command(review, pending)) {
+            (Some(same), _) => same.clone(),
+            (None, Err((reason, message))) => Verdict::Refused(reason.to_owned(), message),
+            (None, Ok(command)) => {
+                let answer = verdict(courier.review(&command).await, "relay a review of governance")?.map(drop);
+                answers.remember(uid, question, answer.clone());
+                answer
+            }
+        };
+        if let Verdict::Refused(reason, message) = answer {
+            all_refused.push(refused(review, &reason, &message));
+        }
+    }
+    Ok(all_refused)
+}
+
+/// About this change, and not counted yet. What was said about earlier ones stays in the list.
+fn is_open(review: &Review, pending: &PendingGovernance) -> bool {
+    let reviewer = Principal::from_kubernetes_username(&review.reviewer);
+    let approves = matches!(translate::decision(&review.decision), Ok(Decision::Approve));
+    let is_counted = approves && pending.approved_by.contains(&reviewer);
+    review.reviewed_digest == pending.digest.to_string() && !is_counted
+}
+
+fn command(review: &Review, pending: &PendingGovernance) -> Result<ReviewRequest, (&'static str, String)> {
+    let stamp = review.stamp.as_ref().filter(|stamp| stamp.username == review.reviewer);
+    let stamp = stamp.ok_or_else(|| {
+        let message = "the review has no stamp of its reviewer: check that the admission service runs";
+        ("NotStamped", message.to_owned())
+    })?;
+    let signed = translate::signed_review(review, stamp).map_err(|error| ("InvalidStamp", error.to_string()))?;
+    Ok(ReviewRequest {
+        request_id: pending.request_id.clone(),
+        review: ReviewOf::Stamped(Box::new(signed)),
+        verdict: None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use confman_api::client::CourierOptions;
+    use confman_crds::ConfigNamespace;
+    use serde_json::json;
+
+    use super::*;
+    use crate::certificates::Authority;
+
+    /// Speaks with nobody.
+    fn courier() -> CourierClient {
+        let authority = Authority::new("test").expect("a CA");
+        let leaf = authority.leaf("courier", &[], None, Duration::from_mins(5));
+        let leaf = leaf.expect("a certificate");
+        let options = CourierOptions {
+            endpoints: vec!["https://127.0.0.1:1".to_owned()],
+            ca_pem: authority.certificate_pem().into(),
+            certificate_pem: leaf.certificate_pem.into(),
+            key_pem: leaf.key_pem.into(),
+            timeout: Duration::from_secs(1),
+        };
+        CourierClient::new(&options).expect("a client")
+    }
+
+    #[tokio::test]
+    async fn what_the_cluster_has_refused_is_not_sent_with_every_look() {
+        let digest = format!("sha256:{}", "0".repeat(64));
+        let pending =
+            json!({"requestId": "pr-7", "digest": digest, "requestedBy": "user:ada", "loosens": "", "approvedBy": []});
+        let pending: PendingGovernance = serde_json::from_value(pending).expect("something pending");
+        let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
+            "metadata": {"name": "payments", "uid": "uid-1"}, "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"},
+            "status": {"reviews": [{"reviewer": "ada", "decision": "Approve", "reviewedDigest": digest}]}});
+        let object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
+        let (courier, answers) = (courier(), Answers::default());
+        let reviews = &object.status.as_ref().expect("a status").reviews;
+        let review = &reviews[0];
+        let (reason, message) = ("SelfApproval", "ada has asked for it");
+        let answer = Verdict::Refused(reason.to_owned(), message.to_owned());
+        answers.remember("uid-1", whether_it_counts(review, Some(7)), answer);
+        let told = relay(("uid-1", Some(7)), reviews, &pending, (&courier, &answers)).await;
+        assert_eq!(told.expect("nobody is called"), [refused(review, reason, message)]);
+        let told = relay(("uid-1", Some(8)), reviews, &pending, (&courier, &answers)).await;
+        let anew = told.expect("it has no stamp to be sent with");
+        assert_eq!(anew[0].reason, "NotStamped", "other rules may hold now");
+    }
+}

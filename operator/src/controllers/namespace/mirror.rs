@@ -1,0 +1,202 @@
+//! What Kubernetes shows of a declared namespace beside its settings: numbers, and its `ConfigMap`s.
+
+use confman_api::client::CourierClient;
+use confman_api::projection::{NamespaceStanding, PendingGovernance};
+use confman_crds::RefusedReview;
+use confman_translate as translate;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use kube::ResourceExt as _;
+
+use super::model::{Done, Known, Observed};
+use super::projection::{self, PROJECTED};
+use super::webhook::{self, SECRET_NOT_READABLE, WEBHOOKS_READY};
+use crate::controllers::governance;
+use crate::error::Error;
+use crate::runtime::conditions::Wanted;
+use crate::runtime::context::Context;
+
+/// Types of the conditions that are about it.
+pub(super) const CONDITIONS: [&str; 5] = [PROJECTED, SCHEMA_VALID, ROTATION_DUE, WEBHOOKS_READY, DELEGATED];
+/// Types of those among them that are about what stays as it is while the cluster refuses the object.
+pub(super) const LEFT_ALONE: [&str; 1] = [WEBHOOKS_READY];
+const SCHEMA_VALID: &str = "SchemaValid";
+const ROTATION_DUE: &str = "RotationDue";
+/// Said only of a namespace whose delegation was taken away.
+const DELEGATED: &str = "Delegated";
+/// Keys that a condition names; it says how many more there are.
+const NAMED_KEYS: usize = 10;
+
+/// What the cluster says, and what came of the projections.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Mirror {
+    /// None where the cluster was not asked.
+    pub standing: Option<NamespaceStanding>,
+    /// The path is the object's only once others agree: until then it learns nothing of `standing` but what waits.
+    pub is_adopting: bool,
+    /// None without projections.
+    pub projected: Option<Wanted>,
+    /// None without webhooks.
+    pub webhooks: Option<Wanted>,
+    /// Reviews of looser governance that the cluster refuses.
+    pub refused_reviews: Vec<RefusedReview>,
+}
+
+/// Looks, and writes the `ConfigMap`s. Only for an object that has its path, or waits for others to let it have it.
+pub(super) async fn mirror(
+    observed: &Observed,
+    done: &Done,
+    courier: Option<&CourierClient>,
+    context: &Context,
+) -> Result<Mirror, Error> {
+    let object = &observed.object;
+    let (Some(courier), Ok(path)) = (courier, translate::path(&object.spec)) else {
+        return Ok(Mirror::default());
+    };
+    let has_path = match (&observed.known, done) {
+        (_, Done::Declared(_)) => true,
+        (Known::Namespaces(namespaces, _), Done::Nothing | Done::Pending(_) | Done::Refused(..)) => {
+            let uid = object.uid().unwrap_or_default();
+            let claims = |claim: &confman_api::internal::Claim| claim.uid == uid;
+            namespaces
+                .iter()
+                .any(|known| known.path == path && known.claim.as_ref().is_some_and(claims))
+        }
+        (Known::NotYet(..), Done::Nothing | Done::Pending(_) | Done::Refused(..)) => false,
+    };
+    if !has_path && !matches!(done, Done::Pending(_)) {
+        return Ok(Mirror::default());
+    }
+    let stands = async || {
+        courier
+            .standing(&path)
+            .await
+            .map_err(Error::node("ask how the namespace stands"))
+    };
+    let mut standing = stands().await?;
+    let mut refused_reviews = Vec::new();
+    if let Some(pending) = &standing.governance {
+        let uid = object.uid().unwrap_or_default();
+        let status = object.status.as_ref();
+        let reviews = status.map_or(&[][..], |status| &status.reviews);
+        let seen_at = (uid.as_str(), status.and_then(|status| status.revision));
+        refused_reviews = governance::relay(seen_at, reviews, pending, (courier, &context.answers)).await?;
+        standing = stands().await?;
+    }
+    if !has_path {
+        return Ok(Mirror::adopting(standing.governance, refused_reviews));
+    }
+    // What the cluster refuses changes nothing: secrets stay as they are, and the ConfigMaps of before follow what is published.
+    let is_refused = matches!(done, Done::Refused(..));
+    let (projected, webhooks) = if is_refused {
+        (projection::project_in_force(object, courier, context).await?, None)
+    } else {
+        (
+            projection::project(object, courier, context).await?,
+            webhook::provide(object, &standing.failing_webhooks, context).await?,
+        )
+    };
+    Ok(Mirror {
+        projected,
+        webhooks,
+        standing: Some(standing),
+        is_adopting: false,
+        refused_reviews,
+    })
+}
+
+/// Whether `told` keeps values from pods, or webhooks from working, until somebody changes something.
+pub(super) fn is_obstacle(told: &Condition) -> bool {
+    (told.type_ == PROJECTED && told.status == "False") || told.reason == SECRET_NOT_READABLE
+}
+
+impl Mirror {
+    fn adopting(governance: Option<PendingGovernance>, refused_reviews: Vec<RefusedReview>) -> Self {
+        Self {
+            standing: Some(NamespaceStanding {
+                governance,
+                ..NamespaceStanding::default()
+            }),
+            is_adopting: true,
+            refused_reviews,
+            ..Self::default()
+        }
+    }
+
+    /// Whether a `ConfigMap` or a Secret must change first, which nobody watches.
+    pub(super) fn lacks_something(&self) -> bool {
+        let mut told = [&self.projected, &self.webhooks].into_iter().flatten();
+        told.any(|condition| condition.status == "False")
+    }
+
+    /// Its conditions.
+    pub(super) fn conditions(&self) -> Vec<Wanted> {
+        let Some(standing) = &self.standing else {
+            return Vec::new();
+        };
+        let schema = standing.violations.as_ref().map(|violations| match violations.first() {
+            None => Wanted::new(
+                SCHEMA_VALID,
+                "True",
+                "ValuesHold",
+                "every published value is as the schemas ask",
+            ),
+            Some(first) => {
+                let (count, pointer, message) = (violations.len(), &first.pointer, &first.message);
+                let message = format!("{count} violations by published values, the first: {pointer} {message}");
+                Wanted::new(SCHEMA_VALID, "False", "ValuesBreakSchema", message)
+            }
+        });
+        let due = &standing.rotation_due;
+        let rotation = (!due.is_empty()).then(|| {
+            let named: Vec<_> = due.iter().take(NAMED_KEYS).map(ToString::to_string).collect();
+            let more = due.len() - named.len();
+            let more = if more == 0 {
+                String::new()
+            } else {
+                format!(" and {more} more")
+            };
+            let message = format!(
+                "older than the schemas allow: {}{more}; publish new values",
+                named.join(", ")
+            );
+            Wanted::new(ROTATION_DUE, "True", "ValuesTooOld", message)
+        });
+        let undelegated = standing.is_undelegated.then(|| {
+            let message = "this Kubernetes namespace may not declare the path any more: the settings in force stay, and no change of \
+                           this object counts until spec.delegations of the ConfmanCluster allows it again";
+            Wanted::new(DELEGATED, "False", "DelegationRemoved", message)
+        });
+        let told = [&self.projected, &self.webhooks].into_iter().flatten().cloned();
+        told.chain(schema).chain(rotation).chain(undelegated).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_api::ids::ConfigKey;
+
+    use super::*;
+
+    #[test]
+    fn values_that_are_too_old_are_named_until_they_are_replaced() {
+        let told = |count: usize| {
+            let key = |number| ConfigKey::parse(&format!("key-{number:02}")).expect("a key");
+            let mirror = Mirror {
+                standing: Some(NamespaceStanding {
+                    rotation_due: (0..count).map(key).collect(),
+                    ..NamespaceStanding::default()
+                }),
+                ..Mirror::default()
+            };
+            let due = mirror.conditions().into_iter().find(|told| told.type_ == ROTATION_DUE);
+            due.map(|due| (due.status, due.message))
+        };
+        assert_eq!(told(0), None);
+        let (status, message) = told(NAMED_KEYS + 2).expect("they are due");
+        assert_eq!(status, "True");
+        assert!(
+            message.contains("key-00, key-01") && message.contains("key-09 and 2 more"),
+            "{message}"
+        );
+    }
+}

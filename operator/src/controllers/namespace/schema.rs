@@ -1,0 +1,64 @@
+//! The schema that is kept in a `ConfigMap`. What is stamped is its digest, so another text waits for another stamp.
+
+use confman_api::digest::Digest;
+use confman_api::internal::NamespaceSettings;
+use confman_api::namespace::SchemaBinding;
+use confman_crds::{ConfigNamespace, SchemaConfigMapRef};
+use confman_translate as translate;
+use confman_translate::FieldError;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::{Api, ResourceExt as _};
+
+use super::model::{Observed, Plan, SchemaText};
+use crate::error::{Error, is_forbidden};
+use crate::runtime::context::{Context, PROJECTOR, let_in};
+
+const FIELD: &str = "spec.schema.configMapRef";
+
+/// Looks.
+pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<SchemaText, Error> {
+    let schema = object.spec.schema.as_ref();
+    let Some(reference) = schema.and_then(|schema| schema.config_map_ref.as_ref()) else {
+        return Ok(SchemaText::Missing);
+    };
+    let namespace = object.namespace().unwrap_or_default();
+    let api = Api::<ConfigMap>::namespaced(context.client.clone(), &namespace);
+    let map = match api.get_opt(&reference.name).await {
+        Err(error) if is_forbidden(&error) => {
+            return Ok(SchemaText::Forbidden(let_in(&namespace, &context.namespace, PROJECTOR)));
+        }
+        map => map.map_err(Error::kubernetes("read the ConfigMap of a schema"))?,
+    };
+    let text = map.and_then(|map| map.data?.remove(&reference.key));
+    Ok(text.map_or(SchemaText::Missing, SchemaText::Found))
+}
+
+/// `settings` with the schema that the spec names, if it is the one that was stamped.
+pub(super) fn add(settings: NamespaceSettings, observed: &Observed) -> Result<NamespaceSettings, Plan> {
+    let invalid = |error: FieldError| Plan::Stall("InvalidSpec", error.to_string());
+    let Some((reference, pinned)) = translate::schema_in_config_map(&observed.object.spec).map_err(invalid)? else {
+        return Ok(settings);
+    };
+    let SchemaConfigMapRef { name, key, digest: _ } = reference;
+    let text = match &observed.schema {
+        SchemaText::Missing => {
+            let message = format!("{FIELD}: there is no ConfigMap {name} with an entry {key}; create it");
+            return Err(Plan::Wait("SchemaMissing", message));
+        }
+        SchemaText::Forbidden(message) => return Err(Plan::Wait("Forbidden", format!("{FIELD}: {message}"))),
+        SchemaText::Found(text) => text,
+    };
+    if Digest::of(text.as_bytes()) != pinned {
+        let message = format!(
+            "{FIELD}: ConfigMap {name} holds another schema than the one with this digest, which was stamped; everything stays \
+             as it was. If the new one is to hold, write its digest into the spec: kubectl -n {} get configmap {name} -o \
+             go-template='{{{{index .data \"{key}\"}}}}' | sha256sum",
+            observed.object.namespace().unwrap_or_default()
+        );
+        return Err(Plan::Stall("SchemaChanged", message));
+    }
+    translate::check_depth(FIELD, text).map_err(invalid)?;
+    let mut settings = settings;
+    settings.governance.schema = Some(SchemaBinding::Inline(text.clone()));
+    Ok(settings)
+}

@@ -1,0 +1,271 @@
+//! Brings the secrets of webhooks from the Secrets of tenants to the nodes, which read them as files.
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use confman_api::digest::Digest;
+use confman_api::ids::NamespacePath;
+use confman_api::projection::FailingWebhook;
+use confman_crds::{ConfigNamespace, Webhook};
+use confman_translate as translate;
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::{Patch, PatchParams};
+use kube::{Api, ResourceExt as _};
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject as _;
+use serde_json::json;
+
+use super::model::Trouble;
+use crate::error::{Error, is_forbidden};
+use crate::names::{FIELD_MANAGER, Names};
+use crate::runtime::conditions::Wanted;
+use crate::runtime::context::{Context, SECRET_READER, how_to_bind};
+
+/// Type of the condition.
+pub(super) const WEBHOOKS_READY: &str = "WebhooksReady";
+/// Its reason where the operator lacks a right that only the owner of the Secret gives.
+pub(super) const SECRET_NOT_READABLE: &str = "SecretNotReadable";
+/// Label of a Secret that may be used for webhooks: nobody gets at another one by naming it.
+const USE: (&str, &str) = ("confman.io/use", "webhook");
+
+/// Writes the secrets of `object` for the nodes, and says what is wrong with its webhooks, among them those that are `failing`;
+/// nothing to say where it has and had none.
+pub(super) async fn provide(
+    object: &ConfigNamespace,
+    failing: &[FailingWebhook],
+    context: &Context,
+) -> Result<Option<Wanted>, Error> {
+    let conditions = object.status.iter().flat_map(|status| &status.conditions);
+    let had_some = conditions
+        .into_iter()
+        .any(|condition| condition.type_ == WEBHOOKS_READY);
+    let webhooks = &object.spec.webhooks;
+    if webhooks.is_empty() && !had_some {
+        return Ok(None);
+    }
+    let (Ok(path), namespace) = (translate::path(&object.spec), object.namespace().unwrap_or_default()) else {
+        return Err(Error::Incomplete("valid path"));
+    };
+    let api = Api::<Secret>::namespaced(context.client.clone(), &namespace);
+    let (mut files, mut troubles) = (BTreeMap::new(), Vec::new());
+    for webhook in webhooks {
+        let secret = match api.get_opt(&webhook.secret_ref.name).await {
+            Err(error) if is_forbidden(&error) => {
+                let how = how_to_bind(&namespace, &context.namespace, SECRET_READER);
+                troubles.push(not_readable(webhook, &how));
+                continue;
+            }
+            secret => secret.map_err(Error::kubernetes("read the Secret of a webhook"))?,
+        };
+        match file(&path, webhook, secret.as_ref()) {
+            Ok((name, text)) => drop(files.insert(name, ByteString(text.into_bytes()))),
+            Err(trouble) => troubles.push(trouble),
+        }
+    }
+    write(object, files, context).await?;
+    troubles.extend(failing.iter().map(|FailingWebhook { name, last_result }| {
+        let message = format!("webhook {name}: the last message was not delivered: {last_result}");
+        ("DeliveryFails", message)
+    }));
+    Ok(match troubles.first() {
+        _ if webhooks.is_empty() => None,
+        None => Some(Wanted::new(
+            WEBHOOKS_READY,
+            "True",
+            "SecretsReady",
+            "the nodes have every secret, and no receiver refuses what is sent",
+        )),
+        Some((reason, _)) => {
+            let messages: Vec<_> = troubles.iter().map(|(_, message)| message.as_str()).collect();
+            Some(Wanted::new(WEBHOOKS_READY, "False", reason, messages.join("; ")))
+        }
+    })
+}
+
+fn not_readable(webhook: &Webhook, command: &str) -> Trouble {
+    let message = format!(
+        "webhook {}: the operator may not read Secret {}. Let it: {command}",
+        webhook.name, webhook.secret_ref.name
+    );
+    (SECRET_NOT_READABLE, message)
+}
+
+/// The file of a webhook: its name, and what is in it.
+fn file(path: &NamespacePath, webhook: &Webhook, secret: Option<&Secret>) -> Result<(String, String), Trouble> {
+    let (name, source) = (
+        &webhook.secret_ref.name,
+        translate::secret_file(path.as_str(), &webhook.name),
+    );
+    let Some(secret) = secret else {
+        return Err((
+            "SecretMissing",
+            format!("webhook {}: there is no Secret {name}", webhook.name),
+        ));
+    };
+    if secret.labels().get(USE.0).map(String::as_str) != Some(USE.1) {
+        let message = format!(
+            "webhook {}: Secret {name} is not for webhooks. If it is: kubectl -n {} label secret {name} {}={}",
+            webhook.name,
+            secret.namespace().unwrap_or_default(),
+            USE.0,
+            USE.1
+        );
+        return Err(("SecretNotLabelled", message));
+    }
+    let damaged = |what: &str| {
+        (
+            "SecretInvalid",
+            format!("webhook {}: Secret {name} {what}", webhook.name),
+        )
+    };
+    let entry = |entry: &str| {
+        let bytes = secret.data.as_ref().and_then(|data| data.get(entry));
+        bytes.and_then(|bytes| std::str::from_utf8(&bytes.0).ok())
+    };
+    // The label says what it is for, and this whose it is: several teams may share a Kubernetes namespace, and a message
+    // brings the token to whatever URL its webhook has.
+    let owner = entry("namespace").and_then(|owner| NamespacePath::parse(owner.trim()).ok());
+    if owner.as_ref() != Some(path) {
+        let message = format!(
+            "webhook {}: Secret {name} does not say that it is for {path}. If it is: kubectl -n {} patch secret {name} -p \
+             '{{\"stringData\": {{\"namespace\": \"{path}\"}}}}'",
+            webhook.name,
+            secret.namespace().unwrap_or_default()
+        );
+        return Err(("SecretOfAnother", message));
+    }
+    let mut text = format!("only: {path}\n");
+    for line in entry("key")
+        .unwrap_or_default()
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty())
+    {
+        if !line.starts_with("whsec_") {
+            return Err(damaged(
+                "has an entry `key` with a line that does not begin with whsec_",
+            ));
+        }
+        text.extend([line, "\n"]);
+    }
+    if let Some(pem) = entry("ca.crt") {
+        let certificates = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
+        let certificates = certificates.ok().filter(|certificates| !certificates.is_empty());
+        for certificate in certificates.ok_or_else(|| damaged("has an entry `ca.crt` that is no certificate in PEM"))? {
+            text.extend(["ca: ", &STANDARD.encode(&certificate), "\n"]);
+        }
+    }
+    if let Some(token) = entry("token").map(str::trim) {
+        if token.contains(['\n', '\r']) {
+            return Err(damaged("has an entry `token` of more than one line"));
+        }
+        text.extend(["token: ", token, "\n"]);
+    }
+    match source {
+        Ok(source) => Ok((source.as_str().to_owned(), text)),
+        Err(error) => Err(damaged(&format!("cannot be given to the nodes: {error}"))),
+    }
+}
+
+/// Each namespace applies its own files as a field manager of its own, so that what it gives up goes.
+async fn write(object: &ConfigNamespace, files: BTreeMap<String, ByteString>, context: &Context) -> Result<(), Error> {
+    let names = Names::referred_to_by(object);
+    let api = Api::<Secret>::namespaced(context.client.clone(), &names.namespace);
+    let name = names.webhooks_secret();
+    let of = format!("{}/{}", object.namespace().unwrap_or_default(), object.name_any());
+    let of = Digest::of(of.as_bytes()).to_string();
+    let manager = format!("{FIELD_MANAGER}-webhooks-{}", &of[7..23]);
+    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "data": files});
+    let written = api
+        .patch(&name, &PatchParams::apply(&manager).force(), &Patch::Apply(&secret))
+        .await;
+    written
+        .map(drop)
+        .map_err(Error::kubernetes("write the secrets of webhooks"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn webhook() -> Webhook {
+        let json = json!({"name": "deploy", "url": "https://hooks.example.org/", "secretRef": {"name": "hook"}});
+        serde_json::from_value(json).expect("a webhook")
+    }
+
+    fn secret(labels: &serde_json::Value, data: &[(&str, &str)]) -> Secret {
+        let json = json!({"metadata": {"name": "hook", "namespace": "apps", "labels": labels}});
+        let data = data
+            .iter()
+            .map(|(name, text)| ((*name).to_owned(), ByteString(text.as_bytes().to_vec())));
+        Secret {
+            data: Some(data.collect()),
+            ..serde_json::from_value(json).expect("a Secret")
+        }
+    }
+
+    fn teams() -> NamespacePath {
+        NamespacePath::parse("/teams").expect("a path")
+    }
+
+    #[test]
+    fn a_file_is_for_its_namespace_and_holds_keys_token_and_the_ca_of_the_receiver() {
+        let given = secret(
+            &json!({"confman.io/use": "webhook"}),
+            &[
+                ("namespace", "/teams"),
+                ("key", "whsec_AAAA\nwhsec_BBBB\n"),
+                (
+                    "ca.crt",
+                    "Our CA\n-----BEGIN CERTIFICATE-----\nMIIB\nkDCC\n-----END CERTIFICATE-----\n",
+                ),
+                ("token", "t1"),
+            ],
+        );
+        let (name, text) = file(&teams(), &webhook(), Some(&given)).expect("it can be used");
+        assert_eq!(name.len(), 32);
+        assert_eq!(text, "only: /teams\nwhsec_AAAA\nwhsec_BBBB\nca: MIIBkDCC\ntoken: t1\n");
+    }
+
+    #[test]
+    fn a_secret_of_another_team_is_not_used() {
+        let labels = json!({"confman.io/use": "webhook"});
+        for (owner, expected) in [
+            (Some("/teams"), Ok(())),
+            (Some("/"), Err("SecretOfAnother")),
+            (Some("/teams/a"), Err("SecretOfAnother")),
+            (Some("/team"), Err("SecretOfAnother")),
+            (Some("teams"), Err("SecretOfAnother")),
+            (None, Err("SecretOfAnother")),
+        ] {
+            let owned = owner.map(|owner| ("namespace", owner));
+            let entries: Vec<_> = owned.into_iter().chain([("key", "whsec_AAAA")]).collect();
+            let used = file(&teams(), &webhook(), Some(&secret(&labels, &entries)));
+            assert_eq!(used.map(drop).map_err(|(reason, _)| reason), expected, "{owner:?}");
+        }
+    }
+
+    #[test]
+    fn a_secret_that_is_for_something_else_is_not_read() {
+        let reason = |secret: Option<&Secret>| file(&teams(), &webhook(), secret).map_err(|(reason, _)| reason);
+        assert_eq!(reason(None), Err("SecretMissing"));
+        assert_eq!(
+            reason(Some(&secret(&json!({}), &[("key", "whsec_AAAA")]))),
+            Err("SecretNotLabelled")
+        );
+        let labels = || json!({"confman.io/use": "webhook"});
+        let other = [("namespace", "/teams"), ("key", "whsec_AAAA\nnamespace: /other")];
+        assert_eq!(reason(Some(&secret(&labels(), &other))), Err("SecretInvalid"));
+        assert_eq!(
+            reason(Some(&secret(
+                &labels(),
+                &[("namespace", "/teams"), ("token", "a\nnamespace: /other")]
+            ))),
+            Err("SecretInvalid")
+        );
+        let no_certificate = [("namespace", "/teams"), ("ca.crt", "namespace: /other")];
+        assert_eq!(reason(Some(&secret(&labels(), &no_certificate))), Err("SecretInvalid"));
+    }
+}

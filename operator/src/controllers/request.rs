@@ -1,0 +1,212 @@
+//! `PublishRequest`: submitted, its reviews relayed, and the cluster's verdict mirrored into status.
+
+mod events;
+mod execute;
+mod model;
+mod observe;
+mod plan;
+mod status;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use confman_api::ids::RequestId;
+use confman_crds::{ConfigNamespace, ConfmanCluster};
+use futures::StreamExt as _;
+use kube::runtime::controller::{Action, Config, Controller};
+use kube::runtime::reflector::ObjectRef;
+use kube::{Client, ResourceExt as _};
+use tokio_util::sync::CancellationToken;
+
+use self::model::Plan;
+use self::observe::Looked;
+use crate::error::{Error, with_causes};
+use crate::names::Names;
+use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::context::Context;
+use crate::runtime::{conditions, watches};
+use crate::telemetry::metrics::Kind;
+
+const CONCURRENCY: u16 = 16;
+/// What needs somebody's hand, or waits for people, is looked at again after this.
+pub(crate) const AGAIN: Duration = Duration::from_mins(5);
+
+/// Objects in one page of a list: each may hold its value twice, and the client holds a page twice.
+const PAGE: u32 = 50;
+
+/// The watch of requests. There is no predicate: a review moves no generation.
+pub fn controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
+    let config = watches::config().page_size(PAGE);
+    Controller::new(context.watched::<RequestSummary>(client), config).trigger_backoff(watches::Pause)
+}
+
+/// Reconciles requests until `stop`.
+pub async fn control(
+    controller: Controller<RequestSummary>,
+    client: &Client,
+    context: Arc<Context>,
+    stop: CancellationToken,
+) {
+    let (known, news) = (controller.store(), context.news.clone());
+    // A namespace that is declared, or declared anew, wakes what waits for it.
+    let of_namespace = move |config_namespace: ConfigNamespace| {
+        if !news.is_news(&config_namespace) {
+            return Vec::new();
+        }
+        let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
+        let waits = move |seen: &RequestSummary| {
+            seen.namespace() == namespace && seen.spec.namespace_ref.name == name && !seen.is_final()
+        };
+        let waiting = known.state_filter(waits);
+        waiting
+            .iter()
+            .map(|seen| ObjectRef::from_obj(seen.as_ref()))
+            .collect::<Vec<_>>()
+    };
+    // So does a cluster that serves again, whatever waited for that; it may be in another Kubernetes namespace.
+    let (requests, known, backoffs) = (controller.store(), context.known.clone(), context.backoffs.clone());
+    let of_cluster = move |cluster: ConfmanCluster| {
+        let (names, serves) = (Names::of(&cluster), is_available(&cluster));
+        let waits = |seen: &RequestSummary| {
+            serves && backoffs.count(&seen.uid().unwrap_or_default()) > 0 && known.may_be_for(seen, &names)
+        };
+        let waiting = requests.state_filter(waits);
+        waiting
+            .iter()
+            .map(|seen| ObjectRef::from_obj(seen.as_ref()))
+            .collect::<Vec<_>>()
+    };
+    controller
+        .watches(context.watched::<ConfmanCluster>(client), watches::config(), of_cluster)
+        .watches(
+            context.watched::<ConfigNamespace>(client),
+            watches::config(),
+            of_namespace,
+        )
+        .with_config(Config::default().concurrency(CONCURRENCY))
+        .graceful_shutdown_on(stop.cancelled_owned())
+        .run(reconcile, failed, Arc::clone(&context))
+        .for_each(async |result| {
+            if let Err(error) = result {
+                context.forget_gone(&error);
+                tracing::debug!(error = with_causes(&error), "the controller of requests");
+            }
+        })
+        .await;
+}
+
+fn is_available(cluster: &ConfmanCluster) -> bool {
+    let status = cluster.status.as_ref();
+    status.is_some_and(|status| conditions::is_true(&status.conditions, "Available"))
+}
+
+async fn reconcile(seen: Arc<RequestSummary>, context: Arc<Context>) -> Result<Action, Error> {
+    let uid = seen.uid().unwrap_or_default();
+    if is_settled(&seen, &uid, &context).await {
+        // It needs no turn, also where it was given one.
+        context
+            .turns
+            .forget(&seen.namespace().unwrap_or_default(), &seen.name_any());
+        context.backoffs.succeeded(&uid);
+        return Ok(later(seen.is_final(), &uid, &context));
+    }
+    if !context.turns.take(&seen) {
+        return Ok(Action::requeue(AGAIN));
+    }
+    let work = Box::pin(reconcile_one(&seen, &context));
+    let result = context.look((Kind::PublishRequest, seen.as_ref()), work).await;
+    if let Err(error) = &result {
+        context.tell_failure(seen.as_ref(), error).await;
+    }
+    match result? {
+        Next::Wait => Ok(Action::requeue(context.backoffs.failed(&uid))),
+        Next::Later(action) => {
+            context.backoffs.succeeded(&uid);
+            Ok(action)
+        }
+    }
+}
+
+/// When the object is looked at again.
+enum Next {
+    /// After a delay that grows: another object must change first, and its change may be missed.
+    Wait,
+    /// As the action says.
+    Later(Action),
+}
+
+/// True if neither the object nor the cluster's view of it has changed since the one was made to show the other.
+async fn is_settled(seen: &RequestSummary, uid: &str, context: &Context) -> bool {
+    if !context.settled.is_unchanged(uid, seen.resource_version().as_deref()) {
+        return false;
+    }
+    if seen.is_final() {
+        return true;
+    }
+    let namespace = seen.namespace().unwrap_or_default();
+    let way = observe::way(&namespace, &seen.spec.namespace_ref.name, context).await;
+    let (Ok(Ok(way)), Ok(id)) = (way, RequestId::parse(uid)) else {
+        return false;
+    };
+    // Whoever cannot be asked is asked again, and then it is told.
+    let view = way.courier.publish_request(&id).await.ok().flatten();
+    view.is_some_and(|view| context.settled.shows(uid, &view))
+}
+
+async fn reconcile_one(seen: &RequestSummary, context: &Context) -> Result<Next, Error> {
+    let (now, uid) = (conditions::now(), seen.uid().unwrap_or_default());
+    let (observed, courier) = match observe::observe(seen, context).await? {
+        Looked::Gone => return Ok(Next::Later(later(true, &uid, context))),
+        Looked::Unreadable(why) => {
+            status::write(seen, None, (None, &status::unreadable(seen, &why)), context).await?;
+            return Ok(Next::Later(Action::requeue(AGAIN)));
+        }
+        Looked::Seen(observed, courier) => (observed, courier),
+    };
+    let plan = plan::plan(&observed);
+    let done = execute::execute(&plan, &observed, courier.as_ref(), context).await?;
+    let (old, read) = (observed.object.status.as_ref(), observed.object.resource_version());
+    let mut shown_at = None;
+    if let Some(status) = status::status(&observed, &plan, &done, &now) {
+        shown_at = status::write(seen, read.clone(), (old, &status), context).await?;
+        for happened in events::events(&old.cloned().unwrap_or_default(), &status) {
+            context.tell(&observed.object, happened).await;
+        }
+    }
+    let is_final = done.request.as_ref().is_some_and(|request| request.state.is_final());
+    let next = match plan {
+        Plan::Wait(..) => Next::Wait,
+        Plan::Nothing | Plan::Stall(..) | Plan::Submit(_) | Plan::Relay(_) => {
+            Next::Later(later(is_final, &uid, context))
+        }
+    };
+    // Where nothing more happens and nothing was written, nobody comes back to forget it.
+    let comes_back = !is_final || shown_at != read;
+    if let (Some(version), Some(request), []) = (shown_at, &done.request, done.refused_reviews.as_slice())
+        && comes_back
+    {
+        context.settled.remember(&uid, version, request);
+    }
+    Ok(next)
+}
+
+/// Looks again when something changes; and after a while, unless nothing more can happen.
+fn later(is_final: bool, uid: &str, context: &Context) -> Action {
+    if is_final {
+        context.forget(uid);
+        return Action::await_change();
+    }
+    Action::requeue(AGAIN)
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]
+fn failed(seen: Arc<RequestSummary>, error: &Error, context: Arc<Context>) -> Action {
+    let delay = context.backoffs.failed_by(error, &seen.uid().unwrap_or_default());
+    tracing::warn!(
+        request = seen.name_any(),
+        error = with_causes(error),
+        ?delay,
+        "a request is tried again"
+    );
+    Action::requeue(delay)
+}

@@ -1,0 +1,78 @@
+//! What is told about a request: each step that is new, and each review that was refused, with the actor's name.
+
+use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview};
+
+use crate::runtime::context::Happened;
+
+/// Everything in `new` that is not in `old`.
+pub(super) fn events(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Vec<Happened> {
+    let steps = new.recorded.iter().filter(|step| !old.recorded.contains(step));
+    let refused = new
+        .refused_reviews
+        .iter()
+        .filter(|refused| !old.refused_reviews.contains(refused));
+    steps
+        .map(|step| recorded(step, new))
+        .chain(refused.map(review_refused))
+        .collect()
+}
+
+fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
+    let RecordedStep {
+        step: kind,
+        actor,
+        time: _,
+        term,
+        index,
+    } = step;
+    let (counted, required) = (
+        status.counted_approvals.unwrap_or(0),
+        status.required_approvals.unwrap_or(0),
+    );
+    let version = status.published_version.unwrap_or(0);
+    let is_approved = status.recorded.iter().any(|step| step.step == "Approved");
+    let (reason, note) = match kind.as_str() {
+        "Approved" => (
+            "ApprovalRecorded",
+            format!("approved by {actor} ({counted} of {required})"),
+        ),
+        "Rejected" => ("RejectionRecorded", format!("rejected by {actor}")),
+        "Published" if is_approved => ("Published", format!("published as version {version} by {actor}")),
+        "Published" if version == 0 => (
+            "AlreadyPublished",
+            format!("{actor} asked to delete what is not there: nothing has changed"),
+        ),
+        // Nobody has published anything alone: it only looks so in the record.
+        "Published" => (
+            "AlreadyPublished",
+            format!("{actor} asked for what version {version} says already: nothing has changed"),
+        ),
+        "Superseded" if version > 0 => (
+            "AlreadyApplied",
+            format!("{actor} asked again for what was published as version {version}: nothing has changed"),
+        ),
+        other => (other, format!("{} by {actor}", other.to_lowercase())),
+    };
+    Happened {
+        is_warning: matches!(reason, "RejectionRecorded" | "Superseded"),
+        reason: reason.to_owned(),
+        action: format!("{kind} by {actor}"),
+        note: format!("{note}, term {term}, index {index}"),
+    }
+}
+
+fn review_refused(refused: &RefusedReview) -> Happened {
+    let RefusedReview {
+        reviewer,
+        decision,
+        reason,
+        message,
+        reviewed_at: _,
+    } = refused;
+    Happened {
+        is_warning: true,
+        reason: "ReviewRefused".to_owned(),
+        action: format!("{decision} by {reviewer}: {reason}"),
+        note: format!("{decision} by {reviewer} was refused: {message}"),
+    }
+}

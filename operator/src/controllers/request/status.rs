@@ -1,0 +1,226 @@
+//! Says in the object's status what the cluster says: never more, and never a review.
+
+use confman_api::internal::{Operation, PublishRequestView, RequestState, StepKind};
+use confman_api::publish_request::StepView;
+use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Violation};
+use confman_translate::changes;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::{Api, Resource as _, ResourceExt as _};
+
+use super::model::{Done, NAMESPACE_MISSING, Observed, Plan};
+use crate::error::Error;
+use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::conditions::{self, Wanted};
+use crate::runtime::context::Context;
+use crate::runtime::patch;
+
+/// The CRD keeps at most this many steps; a request has at most 16 approvals and a handful of others.
+const MAX_STEPS: usize = 64;
+/// As many subjects and violations it keeps.
+const MAX_APPROVERS: usize = 64;
+const MAX_VIOLATIONS: usize = 50;
+
+/// The status that follows, reviews as they are; none where there is nothing to say.
+pub(super) fn status(observed: &Observed, plan: &Plan, done: &Done, now: &Time) -> Option<PublishRequestStatus> {
+    let old = observed.object.status.clone().unwrap_or_default();
+    let mut next = old.clone();
+    let wanted = match (plan, &done.request, &done.refused) {
+        (Plan::Nothing, _, _) | (Plan::Submit(_) | Plan::Relay(_), None, None) => return None,
+        (Plan::Wait(NAMESPACE_MISSING, message), _, _) if is_open(&old) => {
+            let message = format!(
+                "{message}, so nobody can decide about it here: delete this request, and ask again where the key is now"
+            );
+            next.conditions = conditions::merge(
+                &old.conditions,
+                &[Wanted::new("Approved", "Unknown", NAMESPACE_MISSING, message)],
+                observed.object.meta().generation,
+                now,
+            );
+            return Some(next);
+        }
+        // A cluster that cannot be asked has not forgotten what it said.
+        (Plan::Wait(..), _, _) if old.state.is_some() => return None,
+        (Plan::Wait(reason, message), _, _) => conditions::reconciling(reason, message),
+        (Plan::Stall(reason, message), _, _) => conditions::stalled(reason, message),
+        (Plan::Submit(_) | Plan::Relay(_), None, Some((reason, message))) => conditions::stalled(reason, message),
+        (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
+            mirror(request, &mut next);
+            next.refused_reviews.clone_from(&done.refused_reviews);
+            conditions_of(request)
+        }
+    };
+    if done.request.is_none() {
+        // Somebody else wrote these, or an operator about another object: no cluster says so.
+        clear(&mut next);
+    }
+    next.violations = violations(&old, done);
+    let generation = observed.object.meta().generation;
+    next.observed_generation = generation;
+    next.conditions = conditions::merge(&old.conditions, &wanted, generation, now);
+    Some(next)
+}
+
+/// Whether somebody could still decide about it.
+fn is_open(status: &PublishRequestStatus) -> bool {
+    matches!(status.state.as_deref(), Some("PendingReview" | "Approved"))
+}
+
+fn clear(status: &mut PublishRequestStatus) {
+    *status = PublishRequestStatus {
+        reviews: std::mem::take(&mut status.reviews),
+        ..PublishRequestStatus::default()
+    };
+}
+
+/// What the schema did not allow when it was last asked; a refusal that is remembered is not asked about again.
+fn violations(old: &PublishRequestStatus, done: &Done) -> Vec<Violation> {
+    let is_remembered = |refused: &RefusedReview| refused.reason == "ValidationFailed";
+    let all = if done.violations.is_empty() && done.refused_reviews.iter().any(is_remembered) {
+        &old.violations
+    } else {
+        &done.violations
+    };
+    all.iter().take(MAX_VIOLATIONS).cloned().collect()
+}
+
+fn mirror(request: &PublishRequestView, status: &mut PublishRequestStatus) {
+    let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
+    let (counted, required) = approvals(request);
+    status.state = Some(request.state.to_string());
+    status.digest = Some(request.digest.to_string());
+    status.required_approvals = Some(i32::from(required));
+    status.counted_approvals = i32::try_from(counted).ok();
+    status.published_version = request.published_version.map(number);
+    let review = request.review.as_ref();
+    // It is always the same one; but what it was made against may be retained no longer.
+    if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
+        status.diff = Some(changes::text(diff, &request.id));
+    }
+    let eligible = review.into_iter().flat_map(|review| &review.eligible_approvers);
+    status.eligible_approvers = eligible.take(MAX_APPROVERS).map(ToString::to_string).collect();
+    let step = |step: &StepView| RecordedStep {
+        step: format!("{:?}", step.kind),
+        actor: step.actor.to_string(),
+        time: step.at.to_string(),
+        term: number(step.position.term),
+        index: number(step.position.index),
+    };
+    status.recorded = request.steps.iter().take(MAX_STEPS).map(step).collect();
+}
+
+/// Approvals that count and that are needed: by the rules of now, or of when it was decided.
+fn approvals(request: &PublishRequestView) -> (usize, u8) {
+    match &request.review {
+        Some(review) if !request.state.is_final() => (review.approvals_counted.len(), review.approvals_needed),
+        Some(_) | None => (request.approvers.len(), request.required_approvals),
+    }
+}
+
+/// Waiting for people is not `Reconciling`: tools that wait for that would time out.
+fn conditions_of(request: &PublishRequestView) -> Vec<Wanted> {
+    let accepted = |message: String| Wanted::new("Accepted", "True", "Submitted", message);
+    let last = request.steps.last();
+    let comment = last
+        .and_then(|step| step.comment.clone())
+        .map(|comment| format!(": {comment}"));
+    let ended = |by: &str| {
+        let actor = last.map(|step| step.actor.to_string()).unwrap_or_default();
+        format!("{by} {actor}{}", comment.unwrap_or_default())
+    };
+    let mut wanted = match request.state {
+        RequestState::PendingReview | RequestState::Approved => {
+            return vec![accepted("the cluster has it".to_owned()), waiting(request)];
+        }
+        RequestState::Published => conditions::ready(published_reason(request), published(request)),
+        RequestState::Rejected => conditions::stalled("Rejected", ended("rejected by")),
+        RequestState::Withdrawn => conditions::stalled("Withdrawn", ended("withdrawn by")),
+        // Manifests that stay in Git are applied again and again: nothing is wrong with the object.
+        RequestState::Superseded if request.published_version.is_some() => {
+            conditions::ready("AlreadyApplied", already_applied(request))
+        }
+        RequestState::Superseded => conditions::stalled("Superseded", ended("approved too late by")),
+    };
+    wanted.push(accepted("the cluster has it".to_owned()));
+    wanted
+}
+
+/// What an open request waits for.
+fn waiting(request: &PublishRequestView) -> Wanted {
+    let (counted, required) = approvals(request);
+    let last = request.review.as_ref().and_then(|review| review.last_version);
+    let is_approved = request.state == RequestState::Approved;
+    let status = if is_approved { "True" } else { "Unknown" };
+    let (reason, message) = match last {
+        Some(last) if last != request.base_version => {
+            let message = format!(
+                "version {last} came since, and this was asked for on top of version {}: approving it publishes nothing. \
+                 Withdraw it and ask again",
+                request.base_version
+            );
+            ("Outdated", message)
+        }
+        Some(_) | None if is_approved => {
+            let message = "approved; a publisher or admin publishes it, with a review whose decision is Publish";
+            ("WaitingForPublisher", message.to_owned())
+        }
+        Some(_) | None => {
+            let message = format!("{counted} of {required} approvals; status.eligibleApprovers says who can give them");
+            ("WaitingForReviews", message)
+        }
+    };
+    Wanted::new("Approved", status, reason, message)
+}
+
+fn published_reason(request: &PublishRequestView) -> &'static str {
+    let approved = request.steps.iter().any(|step| step.kind == StepKind::Approved);
+    if approved { "Published" } else { "AlreadyPublished" }
+}
+
+fn published(request: &PublishRequestView) -> String {
+    let version = request
+        .published_version
+        .map(|version| version.to_string())
+        .unwrap_or_default();
+    let changed = match &request.key {
+        Some(key) => request.namespace.join(key),
+        None => request.namespace.to_string(),
+    };
+    match request.operation {
+        Operation::Delete => format!("{changed} is deleted, by version {version}"),
+        Operation::Put | Operation::Rollback | Operation::Govern => format!("{changed} is at version {version}"),
+    }
+}
+
+fn already_applied(request: &PublishRequestView) -> String {
+    let version = request.published_version.unwrap_or_default();
+    format!(
+        "this spec was published before, as version {version}; to ask for it again, make a request under another name"
+    )
+}
+
+/// Writes it, if it is not there already, over the object as it was `read`. Gives the version of the object that shows it and
+/// nothing new by anybody else.
+pub(super) async fn write(
+    seen: &RequestSummary,
+    read: Option<String>,
+    (old, status): (Option<&PublishRequestStatus>, &PublishRequestStatus),
+    context: &Context,
+) -> Result<Option<String>, Error> {
+    let namespace = seen.namespace().unwrap_or_default();
+    // The answer of the API server is not parsed further than the watch is: it may be too deep.
+    let api = Api::<RequestSummary>::namespaced(context.client.clone(), &namespace);
+    patch::status_since(&api, seen, read, old, status).await
+}
+
+/// The status of an object that nobody can read. Always the same one: what is there already cannot be read either, and a
+/// status that changes each time would wake the controller each time.
+pub(super) fn unreadable(seen: &RequestSummary, why: &str) -> PublishRequestStatus {
+    let message = format!("the object cannot be read: {why}. Delete it; admission refuses such objects where it runs");
+    let generation = seen.meta().generation;
+    let since = seen.meta().creation_timestamp.clone().unwrap_or_else(conditions::now);
+    PublishRequestStatus {
+        observed_generation: generation,
+        conditions: conditions::merge(&[], &conditions::stalled("Unreadable", message), generation, &since),
+        ..PublishRequestStatus::default()
+    }
+}

@@ -1,0 +1,17 @@
+//! What controllers and tasks share.
+
+pub mod args;
+pub mod backoff;
+pub mod caches;
+pub mod conditions;
+pub mod context;
+pub mod debug;
+pub mod guards;
+pub mod lease;
+pub mod patch;
+pub mod rate_limit;
+pub mod reach;
+pub mod request_queue;
+pub mod service_accounts;
+pub mod signal;
+pub mod watches;

@@ -1,0 +1,49 @@
+//! Options of the controllers.
+
+use std::net::SocketAddr;
+
+/// The node image of the same version as this operator.
+pub const DEFAULT_NODE_IMAGE: &str = concat!("localhost/confman-node:", env!("CARGO_PKG_VERSION"));
+
+/// Options of `run`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct RunArgs {
+    /// Kubernetes namespace of the operator: its Lease, and the ConfigMap of stamp keys.
+    #[arg(long, env = "CONFMAN_NAMESPACE", default_value = "confman-system")]
+    pub namespace: String,
+    /// Look after this Kubernetes namespace only; after all when not given.
+    #[arg(long, env = "CONFMAN_WATCH_NAMESPACE")]
+    pub watch_namespace: Option<String>,
+    /// Name of this replica, unique among them.
+    #[arg(long, env = "CONFMAN_IDENTITY", default_value_t = identity())]
+    pub identity: String,
+    /// Where health and metrics are served.
+    #[arg(long, env = "CONFMAN_OBSERVE_ADDRESS", default_value = "0.0.0.0:8081")]
+    pub observe_address: SocketAddr,
+    /// Relay also where policies and webhook are missing, to try what the nodes refuse by themselves.
+    #[arg(long, env = "CONFMAN_UNGUARDED", hide = true)]
+    pub unguarded: bool,
+    /// Nodes that run elsewhere than in their pods, as `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…` in ordinal order.
+    #[arg(long, env = "CONFMAN_NODES", hide = true, value_parser = crate::node_client::courier::parse_elsewhere)]
+    pub nodes: Vec<crate::node_client::courier::Elsewhere>,
+}
+
+/// Configuration of the controllers: the options of `run`, and the global ones.
+#[derive(Clone, Debug)]
+pub struct RunConfig {
+    /// Options of `run`.
+    pub args: RunArgs,
+    /// Node image for new clusters that omit `spec.image`.
+    pub node_image: String,
+}
+
+impl From<RunArgs> for RunConfig {
+    fn from(args: RunArgs) -> Self {
+        let node_image = DEFAULT_NODE_IMAGE.to_owned();
+        Self { args, node_image }
+    }
+}
+
+fn identity() -> String {
+    std::env::var("POD_NAME").unwrap_or_else(|_| uuid::Uuid::new_v4().to_string())
+}

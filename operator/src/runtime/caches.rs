@@ -1,0 +1,9 @@
+//! In-memory state about watched objects; lost on restart.
+
+pub mod applied;
+pub mod reconciles;
+pub mod request_summary;
+pub mod revisions;
+pub mod settled;
+pub mod stores;
+pub mod unreachable;

@@ -1,0 +1,37 @@
+//! What was applied last for each cluster, so that nothing is sent again and again that has not changed.
+
+use std::time::{Duration, Instant};
+
+use confman_api::digest::Digest;
+use kube::api::DynamicObject;
+
+use crate::uid_map::UidMap;
+
+/// After this long everything is applied again, whether or not somebody else changed it.
+const AGAIN: Duration = Duration::from_mins(1);
+
+/// Digest of what was applied, and when, by UID of the cluster. Cheap to clone.
+#[derive(Clone, Default)]
+pub struct Applied {
+    pub(crate) last: UidMap<Last>,
+}
+
+/// Digest and time.
+pub(crate) type Last = (Digest, Instant);
+
+impl Applied {
+    /// Whether `objects` should be applied for the cluster `uid`.
+    pub fn is_due(&self, uid: &str, objects: &[DynamicObject]) -> bool {
+        let same = |(digest, at): &Last| *digest == digest_of(objects) && at.elapsed() < AGAIN;
+        !self.last.of(uid, same).unwrap_or(false)
+    }
+
+    /// They are applied.
+    pub fn done(&self, uid: &str, objects: &[DynamicObject]) {
+        self.last.set(uid, (digest_of(objects), Instant::now()));
+    }
+}
+
+fn digest_of(objects: &[DynamicObject]) -> Digest {
+    Digest::of(&serde_json::to_vec(objects).unwrap_or_default())
+}

@@ -1,0 +1,294 @@
+//! What the operator sees of a `PublishRequest` in lists and watches: names, and where it stands. Everything else is
+//! kept as text, if at all, and not parsed, so that an object nested too deeply cannot hide the others.
+
+mod whole;
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use confman_crds::PublishRequest;
+use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
+use kube::Resource;
+use serde::de::{Error as _, IgnoredAny};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::value::RawValue;
+
+use self::whole::Whole;
+
+/// A `PublishRequest` as far as it matters before its turn.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct RequestSummary {
+    /// Names, UID, and what tools track it by.
+    pub metadata: ObjectMeta,
+    /// The reference.
+    pub spec: SpecSummary,
+    /// The state.
+    pub status: StatusSummary,
+    /// All of it, while it is open without a review and there is room.
+    #[serde(skip)]
+    whole: Option<Whole>,
+}
+
+/// The parts that are parsed.
+#[derive(Deserialize)]
+struct Parts {
+    #[serde(deserialize_with = "seen_metadata")]
+    metadata: ObjectMeta,
+    #[serde(default)]
+    spec: SpecSummary,
+    #[serde(default)]
+    status: StatusSummary,
+}
+
+impl<'de> Deserialize<'de> for RequestSummary {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = Box::<RawValue>::deserialize(deserializer)?;
+        let Parts { metadata, spec, status } = serde_json::from_str(text.get()).map_err(D::Error::custom)?;
+        let mut seen = Self {
+            metadata,
+            spec,
+            status,
+            whole: None,
+        };
+        // One with reviews is read anew at its turn: a review that was taken back a moment ago must not count.
+        if !seen.is_final() && seen.status.reviews.is_empty() {
+            seen.whole = Whole::keep(text);
+        }
+        Ok(seen)
+    }
+}
+
+/// Part of the spec.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SpecSummary {
+    /// The reference.
+    #[serde(default)]
+    pub namespace_ref: ReferenceSummary,
+    /// The key.
+    #[serde(default)]
+    pub key: String,
+}
+
+/// A reference.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct ReferenceSummary {
+    /// Name of the `ConfigNamespace`.
+    #[serde(default)]
+    pub name: String,
+}
+
+/// Part of the status.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct StatusSummary {
+    /// As in the status.
+    #[serde(default)]
+    pub state: Option<String>,
+    /// As in the status.
+    #[serde(default)]
+    pub recorded: Vec<StepSummary>,
+    /// As many as there are.
+    #[serde(default, skip_serializing)]
+    reviews: Vec<IgnoredAny>,
+}
+
+/// Part of a recorded step.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct StepSummary {
+    /// When.
+    #[serde(default)]
+    pub time: String,
+}
+
+/// Labels and annotations by which tools know the objects that they keep: Argo CD, Flux, Helm.
+const TRACKING: [&str; 6] = [
+    "app.kubernetes.io/instance",
+    "argocd.argoproj.io/instance",
+    "argocd.argoproj.io/tracking-id",
+    "helm.toolkit.fluxcd.io/name",
+    "kustomize.toolkit.fluxcd.io/name",
+    "meta.helm.sh/release-name",
+];
+
+impl RequestSummary {
+    /// True once nothing more can happen to it.
+    pub fn is_final(&self) -> bool {
+        let state = self.status.state.as_deref();
+        matches!(state, Some("Published" | "Rejected" | "Withdrawn" | "Superseded"))
+    }
+
+    /// The whole object as it was seen, where it is kept and can be parsed.
+    pub fn whole(&self) -> Option<PublishRequest> {
+        self.whole.as_ref()?.parse()
+    }
+
+    /// When it was decided, if it is.
+    pub fn finished_at(&self) -> Option<jiff::Timestamp> {
+        let last = self.status.recorded.last().filter(|_| self.is_final())?;
+        last.time.parse().ok()
+    }
+
+    /// True if a tool would make the object again, or miss it.
+    pub fn is_tracked(&self) -> bool {
+        let maps = [&self.metadata.labels, &self.metadata.annotations];
+        maps.into_iter().flatten().any(|map| !map.is_empty())
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct MetadataSummary {
+    name: Option<String>,
+    namespace: Option<String>,
+    uid: Option<String>,
+    resource_version: Option<String>,
+    generation: Option<i64>,
+    creation_timestamp: Option<Time>,
+    deletion_timestamp: Option<Time>,
+    #[serde(default)]
+    labels: BTreeMap<String, String>,
+    #[serde(default)]
+    annotations: BTreeMap<String, String>,
+}
+
+/// `managedFields` is as deep as the value, so it must not be parsed either.
+fn seen_metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectMeta, D::Error> {
+    let MetadataSummary {
+        name,
+        namespace,
+        uid,
+        resource_version,
+        generation,
+        creation_timestamp,
+        deletion_timestamp,
+        labels,
+        annotations,
+    } = MetadataSummary::deserialize(deserializer)?;
+    // An annotation may be as large as the value; of all of them only those that track are of use.
+    let tracking = |mut all: BTreeMap<String, String>| {
+        all.retain(|name, _| TRACKING.contains(&name.as_str()));
+        Some(all)
+    };
+    Ok(ObjectMeta {
+        labels: tracking(labels),
+        annotations: tracking(annotations),
+        name,
+        namespace,
+        uid,
+        resource_version,
+        generation,
+        creation_timestamp,
+        deletion_timestamp,
+        ..ObjectMeta::default()
+    })
+}
+
+impl Resource for RequestSummary {
+    type DynamicType = ();
+    type Scope = NamespaceResourceScope;
+
+    fn kind((): &()) -> Cow<'_, str> {
+        PublishRequest::kind(&())
+    }
+
+    fn group((): &()) -> Cow<'_, str> {
+        PublishRequest::group(&())
+    }
+
+    fn version((): &()) -> Cow<'_, str> {
+        PublishRequest::version(&())
+    }
+
+    fn plural((): &()) -> Cow<'_, str> {
+        PublishRequest::plural(&())
+    }
+
+    fn meta(&self) -> &ObjectMeta {
+        &self.metadata
+    }
+
+    fn meta_mut(&mut self) -> &mut ObjectMeta {
+        &mut self.metadata
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::core::{ObjectList, WatchEvent};
+
+    use super::*;
+
+    fn deep(levels: usize) -> String {
+        let value = format!("{}1{}", r#"{"a":"#.repeat(levels), "}".repeat(levels));
+        format!(
+            r#"{{"apiVersion":"confman.io/v1alpha1","kind":"PublishRequest","metadata":{{"name":"deep","namespace":"apps",
+            "uid":"u","managedFields":[{{"fieldsV1":{value}}}]}},"spec":{{"namespaceRef":{{"name":"payments"}},"value":{value}}},
+            "status":{{"state":"Published","reviews":[]}}}}"#
+        )
+    }
+
+    #[test]
+    fn an_object_that_nobody_can_parse_is_seen() {
+        let text = deep(9_000);
+        assert!(serde_json::from_str::<PublishRequest>(&text).is_err());
+        let list =
+            format!(r#"{{"apiVersion":"v1","kind":"List","metadata":{{"resourceVersion":"1"}},"items":[{text}]}}"#);
+        let list: ObjectList<RequestSummary> = serde_json::from_str(&list).expect("the list is read");
+        assert_eq!(list.items[0].spec.namespace_ref.name, "payments");
+        assert!(list.items[0].is_final());
+        let event = format!(r#"{{"type":"ADDED","object":{text}}}"#);
+        let event: WatchEvent<RequestSummary> = serde_json::from_str(&event).expect("the event is read");
+        assert!(matches!(event, WatchEvent::Added(seen) if seen.metadata.name.as_deref() == Some("deep")));
+    }
+
+    #[test]
+    fn an_object_is_kept_whole_while_it_is_open_without_a_review() {
+        let seen = |state: &str, reviews: &str| {
+            let text = format!(
+                r#"{{"apiVersion":"confman.io/v1alpha1","kind":"PublishRequest","metadata":{{"name":"rate","uid":"u"}},
+                "spec":{{"namespaceRef":{{"name":"payments"}},"key":"rate","operation":"Put","value":7}},
+                "status":{{"state":"{state}","reviews":{reviews}}}}}"#
+            );
+            serde_json::from_str::<RequestSummary>(&text).expect("an object")
+        };
+        let whole = seen("PendingReview", "[]").whole().expect("it is kept");
+        assert_eq!(
+            (whole.spec.key.as_str(), whole.metadata.uid.as_deref()),
+            ("rate", Some("u"))
+        );
+        assert!(seen("Published", "[]").whole().is_none());
+        assert!(
+            seen("PendingReview", r#"[{"reviewer":"ana","decision":"Approve"}]"#)
+                .whole()
+                .is_none()
+        );
+        let deep = deep(500).replace("Published", "PendingReview");
+        let deep: RequestSummary = serde_json::from_str(&deep).expect("an object");
+        assert!(deep.whole().is_none(), "whoever reads it says what is wrong with it");
+    }
+
+    #[test]
+    fn what_a_tool_tracks_is_known() {
+        let seen = |metadata: &str| {
+            let text = format!(
+                r#"{{"metadata":{metadata},"status":{{"state":"Rejected","recorded":[{{"time":"2026-01-02T03:04:05Z"}}]}}}}"#
+            );
+            serde_json::from_str::<RequestSummary>(&text).expect("an object")
+        };
+        let by_hand =
+            seen(r#"{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{}"},"labels":{"team":"a"}}"#);
+        assert!(!by_hand.is_tracked() && !seen("{}").is_tracked());
+        for tracked in [
+            r#"{"annotations":{"argocd.argoproj.io/tracking-id":"apps:confman.io/PublishRequest:apps/x"}}"#,
+            r#"{"labels":{"kustomize.toolkit.fluxcd.io/name":"apps"}}"#,
+            r#"{"annotations":{"meta.helm.sh/release-name":"apps"}}"#,
+        ] {
+            assert!(seen(tracked).is_tracked(), "{tracked}");
+        }
+        assert_eq!(
+            by_hand.finished_at().map(jiff::Timestamp::as_second),
+            Some(1_767_323_045)
+        );
+    }
+}

@@ -1,0 +1,49 @@
+//! What makes requests look again: their config namespace is declared, or declared anew. Not each number in its status is.
+
+use confman_crds::ConfigNamespace;
+use kube::ResourceExt as _;
+
+use crate::uid_map::UidMap;
+
+/// Which cluster knows the namespace, and at which revision.
+type Declared = (Option<String>, Option<i64>);
+
+/// How each namespace was last seen to be declared. Cheap to clone.
+#[derive(Clone, Default)]
+pub struct News {
+    pub(crate) heard: UidMap<Declared>,
+}
+
+impl News {
+    /// True if its requests have reason to look again.
+    pub fn is_news(&self, config_namespace: &ConfigNamespace) -> bool {
+        let status = config_namespace.status.as_ref();
+        let declared = status.map_or((None, None), |status| (status.cluster_id.clone(), status.revision));
+        let uid = config_namespace.uid().unwrap_or_default();
+        self.heard.set(&uid, declared.clone()) != Some(declared)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_another_declaration_is_news() {
+        let news = News::default();
+        let is_news = |status: serde_json::Value| {
+            let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
+                "metadata": {"name": "payments", "uid": "uid-1"},
+                "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"}, "status": status});
+            news.is_news(&serde_json::from_value(object).expect("a namespace"))
+        };
+        assert!(is_news(json!({})));
+        assert!(is_news(json!({"clusterId": "one", "revision": 7})));
+        assert!(!is_news(
+            json!({"clusterId": "one", "revision": 7, "observedGeneration": 3})
+        ));
+        assert!(is_news(json!({"clusterId": "one", "revision": 8})));
+    }
+}

@@ -1,0 +1,80 @@
+//! The objects that the controllers have seen, as their watches keep them.
+
+use confman_crds::{ConfigNamespace, ConfmanCluster};
+use kube::ResourceExt as _;
+use kube::runtime::reflector::{self, ObjectRef, Store};
+
+use super::request_summary::RequestSummary;
+use crate::names::Names;
+
+/// What is there, a moment old at most while the watches work: what it lacks may just be new. Cheap to clone.
+#[derive(Clone)]
+pub struct Stores {
+    /// Clusters.
+    pub clusters: Store<ConfmanCluster>,
+    /// Namespaces.
+    pub namespaces: Store<ConfigNamespace>,
+    /// Requests.
+    pub requests: Store<RequestSummary>,
+}
+
+impl Default for Stores {
+    /// Nothing, for ever.
+    fn default() -> Self {
+        Self {
+            clusters: reflector::store().0,
+            namespaces: reflector::store().0,
+            requests: reflector::store().0,
+        }
+    }
+}
+
+impl Stores {
+    /// Waits until every kind was listed once; false if that will never be.
+    pub async fn is_complete(&self) -> bool {
+        self.clusters.wait_until_ready().await.is_ok()
+            && self.namespaces.wait_until_ready().await.is_ok()
+            && self.requests.wait_until_ready().await.is_ok()
+    }
+
+    /// The cluster that `request` is for, which may be in another Kubernetes namespace; none where its config namespace has not been seen.
+    pub fn cluster_of(&self, request: &RequestSummary) -> Option<Names> {
+        let name = ObjectRef::new(&request.spec.namespace_ref.name).within(&request.namespace().unwrap_or_default());
+        self.namespaces.get(&name).map(|found| Names::referred_to_by(&found))
+    }
+
+    /// Whether `request` is for `cluster`; also true where its config namespace has not been seen yet.
+    pub fn may_be_for(&self, request: &RequestSummary, cluster: &Names) -> bool {
+        self.cluster_of(request).is_none_or(|found| found == *cluster)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::runtime::watcher::Event;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_request_is_for_the_cluster_that_its_config_namespace_refers_to() {
+        let (namespaces, mut seen) = reflector::store();
+        let payments = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
+            "metadata": {"name": "payments", "namespace": "team"},
+            "spec": {"path": "/payments", "clusterRef": {"name": "demo", "namespace": "platform"}}});
+        seen.apply_watcher_event(&Event::Apply(serde_json::from_value(payments).expect("a namespace")));
+        let known = Stores {
+            namespaces,
+            ..Stores::default()
+        };
+        let is_for = |of: &str, namespace: &str| {
+            let request =
+                json!({"metadata": {"namespace": "team", "name": "change"}, "spec": {"namespaceRef": {"name": of}}});
+            let request = serde_json::from_value(request).expect("a request");
+            let (namespace, cluster) = (namespace.to_owned(), "demo".to_owned());
+            known.may_be_for(&request, &Names { namespace, cluster })
+        };
+        assert!(is_for("payments", "platform") && !is_for("payments", "team"));
+        assert!(is_for("orders", "team"), "nobody knows yet");
+    }
+}

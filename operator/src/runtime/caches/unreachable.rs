@@ -1,0 +1,26 @@
+//! Since when nodes have not answered. Most are back in a moment: nobody asks what became of one before that is over.
+
+use std::time::{Duration, Instant};
+
+use confman_api::internal::NodeStatus;
+
+use crate::uid_map::UidMap;
+
+/// The nodes of each cluster, by UID of its object, in ordinal order. Cheap to clone.
+#[derive(Clone, Default)]
+pub struct Silences {
+    pub(crate) since: UidMap<Vec<Option<Instant>>>,
+}
+
+impl Silences {
+    /// How long each node has been silent that gave no answer now, as far as this operator knows.
+    pub(crate) fn note(&self, uid: &str, answers: &[Option<NodeStatus>]) -> Vec<Option<Duration>> {
+        self.since.change(uid, |since| {
+            since.resize(answers.len(), None);
+            for (since, answer) in since.iter_mut().zip(answers) {
+                *since = answer.is_none().then(|| since.unwrap_or_else(Instant::now));
+            }
+            since.iter().map(|since| since.map(|since| since.elapsed())).collect()
+        })
+    }
+}

@@ -1,0 +1,284 @@
+//! What every controller works with, and the two clients: one for watches, one with timeouts for everything else.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use confman_translate::text::cut;
+use k8s_openapi::NamespaceResourceScope;
+use kube::runtime::controller::Error as ControllerError;
+use kube::runtime::events::{Event, EventType, Recorder, Reporter};
+use kube::runtime::watcher;
+use kube::{Api, Client, Config, Resource, ResourceExt as _};
+use tokio::sync::OnceCell;
+
+use super::args::{DEFAULT_NODE_IMAGE, RunArgs};
+use super::backoff::{Backoffs, QUIET_FAILURES};
+use super::caches::applied::Applied;
+use super::caches::reconciles::Looks;
+use super::caches::revisions::News;
+use super::caches::settled::Settled;
+use super::caches::stores::Stores;
+use super::caches::unreachable::Silences;
+use super::guards::Guards;
+use super::rate_limit::Allowance;
+use super::request_queue::Turns;
+use super::service_accounts::TokenIssuers;
+use crate::error::{Error, with_causes};
+use crate::names::FIELD_MANAGER;
+use crate::node_client::answers::Answers;
+use crate::node_client::courier::Couriers;
+use crate::telemetry::metrics::{Kind, Metrics};
+use crate::uid_map::Forget;
+
+/// API group of `SecurityContextConstraints`, which give each Kubernetes namespace ids of its own.
+const OPENSHIFT_SECURITY: &str = "security.openshift.io";
+/// No call to the API server may take longer.
+const API_TIMEOUT: Duration = Duration::from_secs(10);
+/// A condition holds up to 32 KiB, an Event's note 1 KiB.
+const MAX_NOTE_BYTES: usize = 1000;
+
+/// Shared by all controllers; cheap to clone.
+#[derive(Clone)]
+pub struct Context {
+    /// For calls: with timeouts, without hidden retries.
+    pub client: Client,
+    /// Kubernetes namespace of the operator.
+    pub namespace: String,
+    /// The only Kubernetes namespace to look after, if it is only one.
+    pub watched: Option<String>,
+    /// Node image for new clusters that omit `spec.image`.
+    pub node_image: String,
+    /// What the controllers have seen.
+    pub known: Stores,
+    /// Connections to clusters.
+    pub couriers: Couriers,
+    /// Delays of objects that fail.
+    pub backoffs: Backoffs,
+    /// How the last look at each object went.
+    pub looks: Looks,
+    /// What clusters have answered of late.
+    pub answers: Answers,
+    /// How namespaces are declared.
+    pub news: News,
+    /// Requests that need nothing.
+    pub settled: Settled,
+    /// Whose turn it is among requests.
+    pub turns: Turns,
+    /// What was applied last.
+    pub applied: Applied,
+    /// Since when nodes have not answered.
+    pub silences: Silences,
+    /// Who issues the tokens of service accounts.
+    pub token_issuers: TokenIssuers,
+    /// Whether people's words may be relayed.
+    pub guards: Guards,
+    /// Counters.
+    pub metrics: Metrics,
+    /// For a status in which nothing has changed but counts.
+    pub counts: Allowance,
+    chooses_ids: Arc<OnceCell<bool>>,
+    recorder: Recorder,
+    events: Allowance,
+}
+
+/// A client for calls: each has a timeout, and what fails is tried again by the controllers, visibly.
+pub fn calling_client(config: &Config) -> kube::Result<Client> {
+    let mut config = config.clone();
+    config.default_retry = false;
+    config.connect_timeout = Some(API_TIMEOUT / 2);
+    config.read_timeout = Some(API_TIMEOUT);
+    config.write_timeout = Some(API_TIMEOUT);
+    config.reset_reader_on_write = true;
+    Client::try_from(config)
+}
+
+impl Context {
+    /// A context over `client`.
+    pub fn new(client: Client, args: &RunArgs) -> anyhow::Result<Self> {
+        let guards = if args.unguarded {
+            Guards::none()
+        } else {
+            Guards::installed_in(&args.namespace).context("read what is installed")?
+        };
+        let reporter = Reporter {
+            controller: FIELD_MANAGER.to_owned(),
+            instance: Some(args.identity.clone()),
+        };
+        Ok(Self {
+            recorder: Recorder::new(client.clone(), reporter),
+            events: Allowance::default(),
+            counts: Allowance::default(),
+            chooses_ids: Arc::default(),
+            known: Stores::default(),
+            couriers: Couriers::new(client.clone(), args.nodes.clone()),
+            client,
+            namespace: args.namespace.clone(),
+            watched: args.watch_namespace.clone(),
+            node_image: DEFAULT_NODE_IMAGE.to_owned(),
+            backoffs: Backoffs::default(),
+            looks: Looks::default(),
+            answers: Answers::default(),
+            news: News::default(),
+            settled: Settled::default(),
+            turns: Turns::default(),
+            applied: Applied::default(),
+            silences: Silences::default(),
+            token_issuers: TokenIssuers::default(),
+            guards,
+            metrics: Metrics::default(),
+        })
+    }
+
+    /// Whether Kubernetes chooses users and groups of pods, and refuses others: `OpenShift` does. Asked once.
+    pub async fn chooses_ids(&self) -> Result<bool, Error> {
+        let ask = async || {
+            let found = self.client.list_api_groups().await?;
+            Ok(found.groups.iter().any(|group| group.name == OPENSHIFT_SECURITY))
+        };
+        let known = self.chooses_ids.get_or_try_init(ask).await;
+        known.copied().map_err(Error::kubernetes("list the API groups"))
+    }
+
+    /// All that is remembered of single objects.
+    fn remembered(&self) -> [&dyn Forget; 8] {
+        [
+            &self.backoffs.failures,
+            &self.looks.known,
+            &self.answers.known,
+            &self.news.heard,
+            &self.settled.known,
+            &self.applied.last,
+            &self.silences.since,
+            &self.couriers.known,
+        ]
+    }
+
+    /// The object is gone, or nothing more can happen to it: nothing about it is kept.
+    pub fn forget(&self, uid: &str) {
+        self.remembered().into_iter().for_each(|known| known.forget(uid));
+    }
+
+    /// Looks at `object` by `work`, and keeps how that went.
+    pub async fn look<K: Resource<DynamicType = ()>, T>(
+        &self,
+        (kind, object): (Kind, &K),
+        work: impl Future<Output = Result<T, Error>>,
+    ) -> Result<T, Error> {
+        let began = Instant::now();
+        self.looks.begin(kind, object);
+        let result = work.await;
+        self.metrics.reconciled(kind, result.is_ok(), began.elapsed());
+        self.looks.end(&object.uid().unwrap_or_default(), result.as_ref().err());
+        result
+    }
+
+    /// Forgets every object that is gone: one made again under its name has another UID, and no controller misses the first.
+    pub fn forget_all_gone(&self) {
+        let Stores {
+            clusters,
+            namespaces,
+            requests,
+        } = &self.known;
+        let clusters = clusters.state().into_iter().filter_map(|object| object.uid());
+        let namespaces = namespaces.state().into_iter().filter_map(|object| object.uid());
+        let requests = requests.state().into_iter().filter_map(|object| object.uid());
+        let there: HashSet<String> = clusters.chain(namespaces).chain(requests).collect();
+        self.remembered().into_iter().for_each(|known| known.keep(&there));
+    }
+
+    /// Forgets the object that a controller found gone when it wanted to look at it again.
+    pub fn forget_gone<E: std::error::Error + 'static>(&self, error: &ControllerError<E, watcher::Error>) {
+        if let ControllerError::ObjectNotFound(gone) = error {
+            self.forget(gone.extra.uid.as_deref().unwrap_or_default());
+            self.turns
+                .forget(gone.namespace.as_deref().unwrap_or_default(), &gone.name);
+        }
+    }
+
+    /// The objects of one kind that are looked after.
+    pub fn watched<K>(&self, client: &Client) -> Api<K>
+    where
+        K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
+    {
+        match &self.watched {
+            Some(namespace) => Api::namespaced(client.clone(), namespace),
+            None => Api::all(client.clone()),
+        }
+    }
+
+    /// Publishes what happened to `object`. An Event that is lost is no reason to stop: it repeats what status says. So those of
+    /// a storm are left out beyond what is allowed.
+    pub async fn tell<K: Resource<DynamicType = ()>>(&self, object: &K, happened: Happened) {
+        if !self.events.take(Instant::now()) {
+            self.metrics.event_withheld();
+            return;
+        }
+        let event = Event {
+            type_: if happened.is_warning {
+                EventType::Warning
+            } else {
+                EventType::Normal
+            },
+            reason: happened.reason,
+            note: Some(cut(&happened.note, MAX_NOTE_BYTES)),
+            action: cut(&happened.action, 128),
+            secondary: None,
+        };
+        if let Err(error) = self.recorder.publish(&event, &object.object_ref(&())).await {
+            tracing::warn!(object = object.name_any(), %error, "an event could not be published");
+        }
+    }
+
+    /// Tells on `object` why it is tried again and again: its owner does not read the operator's log.
+    pub async fn tell_failure<K: Resource<DynamicType = ()>>(&self, object: &K, error: &Error) {
+        if self.backoffs.count(object.meta().uid.as_deref().unwrap_or_default()) < QUIET_FAILURES {
+            return;
+        }
+        let happened = Happened {
+            is_warning: true,
+            reason: "ReconcileFailed".to_owned(),
+            action: error.to_string(),
+            note: format!("{}; it is tried again", with_causes(error)),
+        };
+        self.tell(object, happened).await;
+    }
+}
+
+/// `ClusterRole` for where a cluster lives.
+pub const CLUSTER_HOST: &str = "confman-cluster-host";
+/// `ClusterRole` for where published values are projected to, and schemas are read from.
+pub const PROJECTOR: &str = "confman-projector";
+/// `ClusterRole` for where the Secrets of webhooks are.
+pub const SECRET_READER: &str = "confman-secret-reader";
+
+/// How to let the operator of `operator_namespace` work in the Kubernetes namespace `namespace`, as `role` says.
+pub fn let_in(namespace: &str, operator_namespace: &str, role: &str) -> String {
+    let command = how_to_bind(namespace, operator_namespace, role);
+    format!("the operator may not work in this Kubernetes namespace. Let it: {command}")
+}
+
+/// The command that gives the operator a `ClusterRole` in the Kubernetes namespace `namespace`, by a binding of the same name.
+pub fn how_to_bind(namespace: &str, operator_namespace: &str, role: &str) -> String {
+    format!(
+        "kubectl -n {namespace} create rolebinding {role} --clusterrole={role} \
+         --serviceaccount={operator_namespace}:confman-operator"
+    )
+}
+
+/// Something that happened to an object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Happened {
+    /// Whether somebody should look.
+    pub is_warning: bool,
+    /// One word.
+    pub reason: String,
+    /// Who did what: Events of one object with the same reason are told apart by it, since the note is not compared.
+    pub action: String,
+    /// A sentence.
+    pub note: String,
+}
+
+/// A context that is shared.
+pub type Shared = Arc<Context>;

@@ -1,0 +1,251 @@
+//! What the operator is doing, as one JSON page: whether it leads, whether the guards are in place, and how the last look at each object
+//! ended. Nothing in it comes from a spec, a status, a Secret or the words of an error that may repeat them.
+
+use std::cmp::Reverse;
+use std::net::SocketAddr;
+use std::time::Instant;
+
+use axum::extract::ConnectInfo;
+use axum::http::StatusCode;
+use axum::response::IntoResponse as _;
+use axum::routing::get;
+use axum::{Json, Router};
+use serde::Serialize;
+
+use super::backoff::Failures;
+use super::caches::reconciles::Look;
+use super::context::Context;
+
+/// Most objects on the page; those that fail come first.
+const MOST: usize = 1000;
+
+/// The page.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Page {
+    /// Whether this process works, or waits for its turn.
+    leads: bool,
+    /// Why nothing that people write is relayed; none while all is as installed, and where nobody looks.
+    not_guarded: Option<String>,
+    /// Publish requests that wait for their turn.
+    requests_waiting: usize,
+    /// Objects beyond those that are listed.
+    more: usize,
+    objects: Vec<Object>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Object {
+    kind: String,
+    namespace: String,
+    name: String,
+    /// For how long it is being looked at now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    busy_milliseconds: Option<u128>,
+    /// `Done` or `Failed`; none before the first look has ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    result: Option<&'static str>,
+    /// What failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ended_seconds_ago: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    took_milliseconds: Option<u128>,
+    /// Looks in a row that failed, or found that another object must change first.
+    tries: u32,
+    /// After which time it is tried again because of that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    again_in_seconds: Option<u64>,
+}
+
+impl Object {
+    fn of(look: &Look, failures: Failures) -> Self {
+        let last = look.last.as_ref();
+        let again = failures
+            .again
+            .map(|again| again.saturating_duration_since(Instant::now()));
+        Self {
+            kind: format!("{:?}", look.kind),
+            namespace: look.namespace.clone(),
+            name: look.name.clone(),
+            busy_milliseconds: look.since.map(|since| since.elapsed().as_millis()),
+            result: last.map(|last| if last.error.is_some() { "Failed" } else { "Done" }),
+            error: last.and_then(|last| last.error.clone()),
+            ended_seconds_ago: last.map(|last| last.at.elapsed().as_secs()),
+            took_milliseconds: last.map(|last| last.took.as_millis()),
+            tries: failures.count,
+            again_in_seconds: again.map(|again| again.as_secs()),
+        }
+    }
+}
+
+/// `GET /debug` of the process that works with `context`, for whoever may forward its port: the names of objects are not for every pod.
+pub fn router(context: &Context) -> Router {
+    let context = context.clone();
+    let show = async move |ConnectInfo(caller): ConnectInfo<SocketAddr>| {
+        if caller.ip().is_loopback() {
+            Json(page(&context)).into_response()
+        } else {
+            (StatusCode::FORBIDDEN, "shown through `kubectl port-forward` only\n").into_response()
+        }
+    };
+    Router::new().route("/debug", get(show))
+}
+
+fn page(context: &Context) -> Page {
+    let failures = |uid: &str| {
+        context
+            .backoffs
+            .failures
+            .of(uid, |failures| *failures)
+            .unwrap_or_default()
+    };
+    let looks: Vec<_> = context
+        .looks
+        .known
+        .with(|all| all.iter().map(|(uid, look)| (uid.clone(), look.clone())).collect());
+    let mut objects: Vec<_> = looks
+        .iter()
+        .map(|(uid, look)| Object::of(look, failures(uid)))
+        .collect();
+    objects.sort_by(|one, other| {
+        let place = |object: &Object| {
+            (
+                object.result != Some("Failed"),
+                Reverse(object.tries),
+                object.kind.clone(),
+                object.namespace.clone(),
+                object.name.clone(),
+            )
+        };
+        place(one).cmp(&place(other))
+    });
+    let more = objects.len().saturating_sub(MOST);
+    objects.truncate(MOST);
+    let leads = context.metrics.is_leading();
+    Page {
+        leads,
+        // Who waits for its turn has not looked.
+        not_guarded: context.guards.wrong().filter(|_| leads),
+        requests_waiting: context.turns.queued(),
+        more,
+        objects,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser as _;
+    use confman_api::client::ClientError;
+    use confman_api::problem::{Problem, ProblemType};
+    use confman_crds::PublishRequest;
+    use kube::core::Status;
+    use kube::{Client, Config};
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::error::{CourierError, Error};
+    use crate::runtime::args::RunArgs;
+    use crate::telemetry::metrics::Kind;
+
+    /// A value, a Secret, or a part of one.
+    const HIDDEN: &str = "open-sesame";
+
+    #[derive(clap::Parser)]
+    struct Line {
+        #[command(flatten)]
+        args: RunArgs,
+    }
+
+    fn context() -> Context {
+        let client = Client::try_from(Config::new("http://127.0.0.1:1".parse().expect("a URL")));
+        let line = Line::try_parse_from(["run", "--unguarded"]).expect("it makes sense");
+        Context::new(client.expect("a client"), &line.args).expect("a context")
+    }
+
+    fn request(name: &str) -> PublishRequest {
+        let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest",
+            "metadata": {"name": name, "namespace": "config", "uid": name}, "spec": {"namespaceRef": {"name": "payments"},
+                "key": "password", "operation": "Put", "text": HIDDEN, "reason": HIDDEN}, "status": {"diff": HIDDEN}});
+        serde_json::from_value(object).expect("a request")
+    }
+
+    fn shown(context: &Context) -> Value {
+        serde_json::to_value(page(context)).expect("the page is JSON")
+    }
+
+    #[tokio::test]
+    async fn neither_a_secret_nor_a_value_is_on_the_page_whatever_fails() {
+        let answer = kube::Error::Api(Status::failure(HIDDEN, HIDDEN).with_code(422).boxed());
+        let problem = || Box::new(Problem::new(ProblemType::ValidationFailed, HIDDEN));
+        let failures = [
+            Error::kubernetes("write it")(answer),
+            Error::kubernetes("read it")(kube::Error::Service(HIDDEN.into())),
+            Error::node("submit it")(ClientError::Problem(problem())),
+            Error::node("ask it")(ClientError::Unreachable(HIDDEN.to_owned())),
+            Error::DamagedSecret {
+                name: "demo-ca".to_owned(),
+                detail: HIDDEN.to_owned(),
+            },
+            Error::Courier(CourierError::Missing("demo-courier".to_owned())),
+        ];
+        let context = context();
+        let count = failures.len();
+        for (index, error) in failures.into_iter().enumerate() {
+            let object = request(&format!("number-{index}"));
+            let looked = context
+                .look((Kind::PublishRequest, &object), async { Err::<(), _>(error) })
+                .await;
+            looked.expect_err("it fails");
+        }
+        let shown = shown(&context);
+        assert!(!shown.to_string().contains(HIDDEN), "{shown}");
+        let objects = shown["objects"].as_array().expect("objects");
+        assert_eq!(objects.len(), count);
+        assert_eq!(objects[0]["error"], "write it: answer 422");
+        assert!(objects.iter().all(|object| object["result"] == "Failed"), "{shown}");
+    }
+
+    #[tokio::test]
+    async fn the_page_says_who_fails_who_is_looked_at_and_forgets_who_is_gone() {
+        let context = context();
+        let (good, bad, busy, gone) = (request("good"), request("bad"), request("busy"), request("gone"));
+        for object in [&good, &bad] {
+            let looked = context.look((Kind::PublishRequest, object), async { Ok(()) }).await;
+            looked.expect("it goes well");
+        }
+        context.backoffs.failed("bad");
+        context.backoffs.failed("bad");
+        context.looks.begin(Kind::PublishRequest, &busy);
+        let ends = async {
+            context.forget("gone");
+            Ok(())
+        };
+        context
+            .look((Kind::PublishRequest, &gone), ends)
+            .await
+            .expect("it goes well");
+        let shown = shown(&context);
+        assert_eq!(shown["leads"], false);
+        let objects = shown["objects"].as_array().expect("objects");
+        let names: Vec<_> = objects
+            .iter()
+            .map(|object| object["name"].as_str().unwrap_or_default())
+            .collect();
+        assert_eq!(names, ["bad", "busy", "good"]);
+        assert_eq!(
+            (&objects[0]["tries"], &objects[0]["result"]),
+            (&json!(2), &json!("Done"))
+        );
+        assert!(
+            objects[0]["againInSeconds"].is_u64() && objects[1]["busyMilliseconds"].is_u64(),
+            "{shown}"
+        );
+        assert!(
+            objects[1].get("result").is_none() && objects[2].get("againInSeconds").is_none(),
+            "{shown}"
+        );
+    }
+}

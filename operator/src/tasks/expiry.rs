@@ -1,0 +1,47 @@
+//! Removes decided requests once their time is over, where their cluster says so. The record is in the log.
+
+use confman_crds::{ConfmanCluster, Requests};
+use kube::api::{DeleteParams, Preconditions};
+use kube::{Api, ResourceExt as _};
+
+use crate::error::Error;
+use crate::names::Names;
+use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::context::Context;
+
+/// Most objects that are removed at once: the next look comes soon, and the API server has other work.
+const AT_ONCE: usize = 200;
+
+/// Removes what has been decided for longer than `cluster` keeps it.
+pub async fn remove(context: &Context, cluster: &ConfmanCluster) -> Result<(), Error> {
+    let Some(ttl) = cluster.spec.requests.as_ref().and_then(Requests::ttl) else {
+        return Ok(());
+    };
+    let now = jiff::Timestamp::now();
+    let is_over = |seen: &RequestSummary| {
+        let finished = seen.finished_at();
+        finished.is_some_and(|at| now.duration_since(at).unsigned_abs() >= ttl && at <= now) && !seen.is_tracked()
+    };
+    let (known, names) = (&context.known, Some(Names::of(cluster)));
+    let over = known
+        .requests
+        .state_filter(|seen| is_over(seen) && known.cluster_of(seen) == names);
+    for seen in over.iter().take(AT_ONCE) {
+        let params = DeleteParams {
+            preconditions: Some(Preconditions {
+                uid: seen.uid(),
+                resource_version: seen.resource_version(),
+            }),
+            ..DeleteParams::default()
+        };
+        let (namespace, name) = (seen.namespace().unwrap_or_default(), seen.name_any());
+        let api = Api::<RequestSummary>::namespaced(context.client.clone(), &namespace);
+        match api.delete(&name, &params).await {
+            Ok(_) => tracing::info!(namespace, name, "removed: it was decided long ago"),
+            // Somebody was faster, or it has changed: then it is looked at again.
+            Err(kube::Error::Api(answer)) if [404, 409].contains(&answer.code) => {}
+            Err(error) => return Err(Error::kubernetes("remove a decided request")(error)),
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,25 @@
+//! Channels that trigger a reconcile.
+
+use confman_crds::ConfigNamespace;
+use futures::channel::mpsc::UnboundedSender;
+use kube::runtime::reflector::ObjectRef;
+
+use crate::runtime::caches::request_summary::RequestSummary;
+
+/// Where to ring for an object that is to be looked at.
+#[derive(Clone)]
+pub struct Bells {
+    /// For namespaces.
+    pub namespaces: UnboundedSender<ObjectRef<ConfigNamespace>>,
+    /// For requests.
+    pub requests: UnboundedSender<ObjectRef<RequestSummary>>,
+}
+
+impl Bells {
+    /// Rings for `objects`. A controller that is gone needs no waking.
+    pub(crate) fn for_namespaces(&self, objects: &[std::sync::Arc<ConfigNamespace>]) {
+        for object in objects {
+            let _ = self.namespaces.unbounded_send(ObjectRef::from_obj(object.as_ref()));
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Periodically compares the admission policies, the webhook and the CRDs with what was installed.
+
+mod compare;
+mod rules;
+
+use std::sync::PoisonError;
+use std::time::Duration;
+
+use kube::api::{ApiResource, DynamicObject};
+use kube::{Api, Client};
+use tokio_util::sync::CancellationToken;
+
+use crate::error::with_causes;
+use crate::runtime::guards::{Guard, Guards};
+use crate::telemetry::metrics::Metrics;
+
+/// Time between two looks.
+const LOOK_AGAIN: Duration = Duration::from_secs(10);
+
+impl Guards {
+    /// Looks again and again until `stop`, and says in the metrics what was seen.
+    pub async fn watch(&self, client: &Client, metrics: &Metrics, stop: CancellationToken) {
+        metrics.guarded(self.wrong().is_none());
+        while stop.run_until_cancelled(tokio::time::sleep(LOOK_AGAIN)).await.is_some() {
+            self.look(client).await;
+            metrics.guarded(self.wrong().is_none());
+        }
+    }
+
+    /// Looks once. What cannot be read for now is taken for what it was.
+    pub async fn look(&self, client: &Client) {
+        let looked = self.installed.iter().map(|guard| guard.look(client));
+        let looked: Result<Vec<_>, _> = futures::future::join_all(looked).await.into_iter().collect();
+        let found: Vec<String> = match looked {
+            Ok(found) => found.into_iter().flatten().collect(),
+            Err(error) => {
+                tracing::warn!(
+                    error = with_causes(&error),
+                    "policies, webhook and definitions cannot be looked at"
+                );
+                return;
+            }
+        };
+        let mut wrong = self.wrong.write().unwrap_or_else(PoisonError::into_inner);
+        if *wrong != found {
+            if found.is_empty() {
+                tracing::info!("policies, webhook and definitions are as installed; requests are relayed");
+            } else {
+                tracing::error!(
+                    ?found,
+                    "policies, webhook or definitions are not as installed; nothing is relayed"
+                );
+            }
+            *wrong = found;
+        }
+    }
+}
+
+impl Guard {
+    /// What is wrong with it, if anything.
+    async fn look(&self, client: &Client) -> kube::Result<Option<String>> {
+        let api = Api::<DynamicObject>::all_with(client.clone(), &ApiResource::from_gvk(&self.kind));
+        let (kind, name) = (&self.kind.kind, &self.name);
+        let found = match api.get_opt(name).await {
+            Ok(Some(found)) => found,
+            Ok(None) => return Ok(Some(format!("{kind} {name} is missing"))),
+            // It may be gone with the right to see it.
+            Err(kube::Error::Api(status)) if status.code == 403 => {
+                return Ok(Some(format!("{kind} {name} cannot be read: {}", status.message)));
+            }
+            Err(error) => return Err(error),
+        };
+        if found.metadata.deletion_timestamp.is_some() {
+            return Ok(Some(format!("{kind} {name} is being deleted")));
+        }
+        if self.is_definition() {
+            let lacks = rules::missing(&self.installed, &found.data);
+            return Ok(lacks.map(|rule| format!("{kind} {name} lacks a rule at {rule}")));
+        }
+        let altered = compare::difference(&self.installed, &found.data);
+        Ok(altered.map(|place| format!("{kind} {name} was altered at {place}")))
+    }
+}

@@ -1,0 +1,60 @@
+//! The port for probes and Prometheus: `/healthz`, `/readyz`, `/metrics`, and what else a program shows there.
+
+use std::net::SocketAddr;
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
+use axum::routing::get;
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+
+use super::metrics::{self, Exposition};
+
+/// Serves until `stop`, `more` too. A process that waits for its turn to lead is alive and ready too.
+pub async fn serve(listener: TcpListener, metrics: Exposition, more: Router, stop: CancellationToken) {
+    serve_all(listener, metrics, more, CancellationToken::new(), stop).await;
+}
+
+/// Serves until `stop`; from `leaving` on the process is no longer ready, and still alive.
+pub async fn serve_until_left(
+    listener: TcpListener,
+    metrics: Exposition,
+    leaving: CancellationToken,
+    stop: CancellationToken,
+) {
+    serve_all(listener, metrics, Router::new(), leaving, stop).await;
+}
+
+async fn serve_all(
+    listener: TcpListener,
+    metrics: Exposition,
+    more: Router,
+    leaving: CancellationToken,
+    stop: CancellationToken,
+) {
+    let ready = async move || {
+        if leaving.is_cancelled() {
+            (StatusCode::SERVICE_UNAVAILABLE, "leaving\n")
+        } else {
+            (StatusCode::OK, "ok\n")
+        }
+    };
+    let router = Router::new()
+        .route("/healthz", get(|| async { "ok\n" }))
+        .route("/readyz", get(ready))
+        .route("/metrics", get(exposition))
+        .with_state(metrics)
+        .merge(more);
+    let service = router.into_make_service_with_connect_info::<SocketAddr>();
+    let served = axum::serve(listener, service).with_graceful_shutdown(stop.cancelled_owned());
+    if let Err(error) = served.await {
+        tracing::error!(%error, "the port for probes and metrics failed");
+    }
+}
+
+async fn exposition(State(metrics): State<Exposition>) -> impl IntoResponse {
+    ([(CONTENT_TYPE, metrics::CONTENT_TYPE)], metrics.text())
+}

@@ -1,0 +1,211 @@
+//! Between the fields of Kubernetes objects and the types of the state machine, the same for admission and controllers:
+//! what admission signs is what a node verifies.
+
+pub mod changes;
+mod cluster;
+mod identity;
+mod namespace;
+pub mod pending;
+mod request;
+pub mod text;
+mod webhook;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use confman_api::digest::Digest;
+use confman_api::ids::{ClusterId, Timestamp};
+use confman_api::internal::Decision;
+use confman_api::stamp::{RequesterStatement, ReviewStatement, Signed, StampedUser};
+use confman_crds::{RequestedBy, Review, ReviewStamp};
+
+pub use cluster::{cluster_governance, defaults};
+pub use namespace::{governance_digest, path, schema_in_config_map, settings, subjects, workflow};
+pub use request::request_spec;
+pub use webhook::secret_file;
+
+/// A field that cannot be understood: its name as the user wrote it, what is wrong, and the limit.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{field}: {detail}")]
+pub struct FieldError {
+    /// Path of the field in the object, such as `spec.key`.
+    pub field: String,
+    /// What is wrong with it.
+    pub detail: String,
+}
+
+impl FieldError {
+    /// `field` is wrong because of `detail`.
+    #[expect(clippy::needless_pass_by_value, reason = "an error is given away")]
+    pub fn new(field: &str, detail: impl ToString) -> Self {
+        Self {
+            field: field.to_owned(),
+            detail: detail.to_string(),
+        }
+    }
+}
+
+/// Deepest nesting of `spec.value` and `spec.json`.
+pub const MAX_DEPTH: usize = 32;
+
+/// Refuses JSON text that is nested too deeply, without parsing it: deep text is what parsers fail at.
+pub fn check_depth(field: &str, text: &str) -> Result<(), FieldError> {
+    let depth = depth(text.as_bytes());
+    if depth > MAX_DEPTH {
+        return Err(FieldError::new(
+            field,
+            format!("it is nested {depth} levels deep, the limit is {MAX_DEPTH}"),
+        ));
+    }
+    Ok(())
+}
+
+/// How deep objects and arrays are nested in JSON text.
+pub fn depth(text: &[u8]) -> usize {
+    let (mut depth, mut deepest, mut in_string, mut escaped) = (0_usize, 0, false, false);
+    for byte in text {
+        match byte {
+            _ if escaped => escaped = false,
+            b'\\' if in_string => escaped = true,
+            b'"' => in_string = !in_string,
+            b'{' | b'[' if !in_string => {
+                depth += 1;
+                deepest = deepest.max(depth);
+            }
+            b'}' | b']' if !in_string => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+    }
+    deepest
+}
+
+/// `requestedBy` as it stands in an object.
+pub fn requested_by(signed: &Signed<RequesterStatement>) -> RequestedBy {
+    let RequesterStatement {
+        cluster_id,
+        kubernetes_namespace: _,
+        name: _,
+        spec_digest,
+        user,
+        nonce,
+        time,
+    } = &signed.statement;
+    RequestedBy {
+        username: user.username.clone(),
+        uid: user.uid.clone(),
+        groups: user.groups.clone(),
+        cluster_id: cluster_id.to_string(),
+        spec_digest: spec_digest.to_string(),
+        nonce: nonce.clone(),
+        time: time.to_string(),
+        key_id: signed.key_id.clone(),
+        signature: STANDARD.encode(&signed.signature),
+    }
+}
+
+/// The requester's stamp of the object `kubernetes_namespace/name`.
+pub fn requester_stamp(
+    given: &RequestedBy,
+    kubernetes_namespace: &str,
+    name: &str,
+) -> Result<Signed<RequesterStatement>, FieldError> {
+    let field = |name: &str| format!("spec.requestedBy.{name}");
+    Ok(Signed {
+        statement: RequesterStatement {
+            cluster_id: parsed(&field("clusterId"), ClusterId::parse(&given.cluster_id))?,
+            kubernetes_namespace: kubernetes_namespace.to_owned(),
+            name: name.to_owned(),
+            spec_digest: parsed(&field("specDigest"), Digest::parse(&given.spec_digest))?,
+            user: StampedUser {
+                username: given.username.clone(),
+                uid: given.uid.clone(),
+                groups: given.groups.clone(),
+            },
+            nonce: given.nonce.clone(),
+            time: parsed(&field("time"), Timestamp::parse(&given.time))?,
+        },
+        key_id: given.key_id.clone(),
+        signature: parsed(&field("signature"), STANDARD.decode(&given.signature))?,
+    })
+}
+
+/// The stamp of a review as it stands in an object.
+pub fn review_stamp(signed: &Signed<ReviewStatement>) -> ReviewStamp {
+    let ReviewStatement {
+        cluster_id,
+        object_uid,
+        requester,
+        digest: _,
+        user,
+        decision: _,
+        comment: _,
+        time,
+    } = &signed.statement;
+    ReviewStamp {
+        username: user.username.clone(),
+        uid: user.uid.clone(),
+        groups: user.groups.clone(),
+        cluster_id: cluster_id.to_string(),
+        object_uid: object_uid.clone(),
+        requester: requester.clone(),
+        time: time.to_string(),
+        key_id: signed.key_id.clone(),
+        signature: STANDARD.encode(&signed.signature),
+    }
+}
+
+/// A review with its stamp, as a node takes it.
+pub fn signed_review(review: &Review, stamp: &ReviewStamp) -> Result<Signed<ReviewStatement>, FieldError> {
+    Ok(Signed {
+        statement: ReviewStatement {
+            cluster_id: parsed("stamp.clusterId", ClusterId::parse(&stamp.cluster_id))?,
+            object_uid: stamp.object_uid.clone(),
+            requester: stamp.requester.clone(),
+            digest: parsed("reviewedDigest", Digest::parse(&review.reviewed_digest))?,
+            user: StampedUser {
+                username: stamp.username.clone(),
+                uid: stamp.uid.clone(),
+                groups: stamp.groups.clone(),
+            },
+            decision: decision(&review.decision)?,
+            comment: review.comment.clone(),
+            time: parsed("stamp.time", Timestamp::parse(&stamp.time))?,
+        },
+        key_id: stamp.key_id.clone(),
+        signature: parsed("stamp.signature", STANDARD.decode(&stamp.signature))?,
+    })
+}
+
+/// A reviewer's decision.
+pub fn decision(text: &str) -> Result<Decision, FieldError> {
+    match text {
+        "Approve" => Ok(Decision::Approve),
+        "Reject" => Ok(Decision::Reject),
+        "Withdraw" => Ok(Decision::Withdraw),
+        "Publish" => Ok(Decision::Publish),
+        _ => Err(FieldError::new(
+            "decision",
+            "must be Approve, Reject, Publish or Withdraw",
+        )),
+    }
+}
+
+fn parsed<T, E: ToString>(field: &str, result: Result<T, E>) -> Result<T, FieldError> {
+    result.map_err(|error| FieldError::new(field, error.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn depth_counts_brackets_outside_of_strings() {
+        assert_eq!(depth(br#"{"a":[1,{"b":"}]["}]}"#), 3);
+        assert_eq!(depth(br#""\"[[[""#), 0);
+        let deep = "[".repeat(100_000);
+        let refused = check_depth("spec.json", &deep).expect_err("too deep");
+        assert_eq!(
+            refused.to_string(),
+            "spec.json: it is nested 100000 levels deep, the limit is 32"
+        );
+    }
+}
