@@ -2,6 +2,7 @@
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 
+use crate::candidates;
 use crate::command::Command;
 use crate::connection::Options;
 use crate::suggested;
@@ -16,6 +17,7 @@ A KEY is NAMESPACE/KEY, where NAMESPACE is the name of a ConfigNamespace (paymen
 /// Ask for changes of configuration, review those of others, and see what is published.
 #[derive(Debug, Parser)]
 #[command(name = "kubectl-confman", bin_name = "kubectl confman", version, about, after_help = EXIT_CODES)]
+#[command(mut_args = candidates::for_option)]
 pub(crate) struct Args {
     /// How Kubernetes and the nodes are reached, and how the answer is printed.
     #[command(flatten)]
@@ -29,7 +31,7 @@ impl Args {
     /// What this program was called with. It ends here if that makes no sense, or only asks for help.
     pub(crate) fn read() -> Self {
         let matches = Self::command().get_matches();
-        suggested::remember(&matches);
+        suggested::remember(&Self::command(), &matches);
         Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
     }
 }
@@ -37,6 +39,8 @@ impl Args {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+
+    use clap_complete::engine::ArgValueCandidates;
 
     use super::*;
 
@@ -59,5 +63,42 @@ mod tests {
             let args = Args::try_parse_from(["kubectl-confman", command, "payments"]).expect("it makes sense");
             assert_eq!(args.options.namespace, None, "{command}");
         }
+    }
+
+    #[test]
+    fn a_suggestion_repeats_where_and_as_whom_and_no_credential() {
+        let given = |line: &[&str]| {
+            let line = ["kubectl-confman"].iter().chain(line);
+            suggested::given(
+                &Args::command(),
+                &Args::command().try_get_matches_from(line).expect("it makes sense"),
+            )
+        };
+        assert_eq!(given(&["review"]), "");
+        let options = given(&["-n", "apps", "review", "--context", "bob's laptop", "-o", "wide"]);
+        assert_eq!(options, r" -n apps --context 'bob'\''s laptop'");
+        let options = given(&[
+            "get",
+            "a/b",
+            "--api-key",
+            "open-sesame",
+            "--as",
+            "ada",
+            "--as-group",
+            "a",
+            "--as-group",
+            "b",
+        ]);
+        assert_eq!(options, " --as ada --as-group a --as-group b");
+    }
+
+    #[test]
+    fn global_options_that_name_objects_are_completed() {
+        let command = Args::command();
+        let completed = command
+            .get_arguments()
+            .filter(|option| option.get::<ArgValueCandidates>().is_some());
+        let completed: Vec<_> = completed.map(|option| option.get_id().as_str()).collect();
+        assert_eq!(completed, ["namespace", "context", "confman"]);
     }
 }

@@ -1,15 +1,15 @@
 //! Names that the shell offers while somebody types: Kubernetes is asked for them.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 use std::time::Duration;
 
-use clap::{CommandFactory as _, FromArgMatches as _};
-use clap_complete::engine::CompletionCandidate;
+use clap::{Arg, Command, FromArgMatches as _};
+use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use kube::ResourceExt as _;
 use kube::config::Kubeconfig;
 
-use crate::args::Args;
 use crate::connection::{Connection, Options};
 use crate::governance::Governed;
 use crate::request::{is_final, requester};
@@ -17,6 +17,26 @@ use crate::text::plain;
 
 /// Whoever presses a key does not wait for longer.
 const PATIENCE: Duration = Duration::from_secs(2);
+
+/// The options of the unfinished line, such as `--context bob`.
+static TYPED: OnceLock<Options> = OnceLock::new();
+
+/// Parses the global options of the line that is being completed.
+pub(crate) fn read_options(command: Command) {
+    let matches = command.ignore_errors(true).try_get_matches().ok();
+    let options = matches.and_then(|matches| Options::from_arg_matches(&matches).ok());
+    TYPED.get_or_init(|| options.unwrap_or_default());
+}
+
+/// Adds value completion to the global options that have it.
+pub(crate) fn for_option(option: Arg) -> Arg {
+    match option.get_id().as_str() {
+        "namespace" => option.add(ArgValueCandidates::new(places)),
+        "context" => option.add(ArgValueCandidates::new(contexts)),
+        "confman" => option.add(ArgValueCandidates::new(clusters)),
+        _ => option,
+    }
+}
 
 /// Requests that are open.
 pub(crate) fn requests() -> Vec<CompletionCandidate> {
@@ -84,13 +104,13 @@ pub(crate) fn keys() -> Vec<CompletionCandidate> {
 }
 
 /// Contexts of the kubeconfig.
-pub(crate) fn contexts() -> Vec<CompletionCandidate> {
+fn contexts() -> Vec<CompletionCandidate> {
     let contexts = kubeconfig().contexts.into_iter();
     contexts.map(|context| CompletionCandidate::new(context.name)).collect()
 }
 
 /// Kubernetes namespaces that a context is in, or that have config namespaces which the caller may see.
-pub(crate) fn places() -> Vec<CompletionCandidate> {
+fn places() -> Vec<CompletionCandidate> {
     let contexts = kubeconfig().contexts.into_iter();
     let of_contexts = contexts.filter_map(|named| named.context?.namespace);
     let seen = ask(async |connection| connection.places().await.into_iter().collect());
@@ -99,7 +119,7 @@ pub(crate) fn places() -> Vec<CompletionCandidate> {
 }
 
 /// Clusters, each with its Kubernetes namespace.
-pub(crate) fn clusters() -> Vec<CompletionCandidate> {
+fn clusters() -> Vec<CompletionCandidate> {
     ask(async |connection| {
         let mut clusters = connection.clusters_everywhere().await;
         if clusters.is_empty() {
@@ -130,13 +150,6 @@ fn ask<T>(find: impl AsyncFnOnce(&Connection) -> Vec<T>) -> Vec<T> {
     found.ok().and_then(Result::ok).flatten().unwrap_or_default()
 }
 
-/// The options of an unfinished line, such as `--context bob`.
 fn typed_so_far() -> Options {
-    let unfinished = Args::command()
-        .ignore_errors(true)
-        .try_get_matches_from(std::env::args_os());
-    let options = unfinished
-        .ok()
-        .and_then(|matches| Options::from_arg_matches(&matches).ok());
-    options.unwrap_or_default()
+    TYPED.get().cloned().unwrap_or_default()
 }

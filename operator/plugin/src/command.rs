@@ -1,8 +1,8 @@
 //! What the plugin can do: one command, one file.
 
 mod audit;
-pub(crate) mod decide;
-pub(crate) mod diff;
+mod decide;
+mod diff;
 mod explain;
 mod get;
 mod history;
@@ -17,10 +17,10 @@ mod withdraw;
 
 use clap::Subcommand;
 
-use crate::args::Args;
-use crate::connection::Connection;
+use self::decide::Consent;
+use crate::connection::{Connection, Options};
 use crate::failure::Failure;
-use decide::{Consent, Decision};
+use crate::verdict::Decision;
 
 /// The commands.
 #[derive(Debug, Subcommand)]
@@ -60,7 +60,7 @@ pub(crate) enum Command {
 }
 
 /// Does what was asked.
-pub(crate) async fn run(Args { options, command }: Args) -> Result<(), Failure> {
+pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failure> {
     let connection = async || Connection::open(&options).await;
     match command {
         Command::Status => status::run(&connection().await?).await,

@@ -7,6 +7,7 @@ use std::path::Path;
 use clap::CommandFactory as _;
 
 use crate::args::Args;
+use crate::candidates;
 use crate::failure::{Failure, Kind};
 use crate::output;
 
@@ -25,6 +26,7 @@ pub(crate) fn asked_for(words: impl IntoIterator<Item = OsString>) -> Option<Vec
 
 /// Prints what the last word may become.
 pub(crate) fn complete(words: Vec<OsString>) -> Result<(), Failure> {
+    candidates::read_options(Args::command());
     output::write(&answer(words)?)
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::path::PathBuf;
 
-use clap_complete::engine::ArgValueCandidates;
 use confman_api::causes::with_causes;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use k8s_openapi::NamespaceResourceScope;
@@ -13,7 +12,6 @@ use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::{Api, Client, Config, Resource};
 use serde::de::DeserializeOwned;
 
-use crate::candidates;
 use crate::failure::{Failure, Kind, kubernetes};
 use crate::output::Format;
 use crate::suggested::KUBECTL_CONFMAN;
@@ -25,10 +23,10 @@ pub(crate) struct Options {
     #[arg(short, long, value_enum, default_value_t, global = true)]
     pub(crate) output: Format,
     /// Kubernetes namespace; that of the context when not given.
-    #[arg(short, long, global = true, help_heading = "Kubernetes", add = ArgValueCandidates::new(candidates::places))]
+    #[arg(short, long, global = true, help_heading = "Kubernetes")]
     pub(crate) namespace: Option<String>,
     /// Context of the kubeconfig; the current one when not given.
-    #[arg(long, global = true, help_heading = "Kubernetes", add = ArgValueCandidates::new(candidates::contexts))]
+    #[arg(long, global = true, help_heading = "Kubernetes")]
     pub(crate) context: Option<String>,
     /// The kubeconfig; found as kubectl finds it when not given.
     #[arg(long, global = true, value_name = "FILE", help_heading = "Kubernetes")]
@@ -46,13 +44,7 @@ pub(crate) struct Options {
     )]
     pub(crate) impersonate_groups: Vec<String>,
     /// The `ConfmanCluster`; that of the config namespace, or the only one, when not given.
-    #[arg(
-        long,
-        global = true,
-        value_name = "[NAMESPACE/]NAME",
-        help_heading = "Nodes",
-        add = ArgValueCandidates::new(candidates::clusters)
-    )]
+    #[arg(long, global = true, value_name = "[NAMESPACE/]NAME", help_heading = "Nodes")]
     pub(crate) confman: Option<String>,
     /// Where nodes answer; without it, a port is forwarded to one of them.
     #[arg(

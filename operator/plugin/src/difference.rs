@@ -1,16 +1,24 @@
 //! What a request changes, as whoever decides about it reads it. A status has room for the beginning of a long one only; the whole is
 //! worked out here, from the request itself and the value that it was made against.
 
+use std::fmt::Write as _;
+
+use confman_api::diff::{BinaryView, DiffEntryView, DiffView};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::{ConfigValue, ValueType};
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_translate as translate;
 use confman_translate::changes;
+use jiff::Timestamp;
+use kube::ResourceExt as _;
+use serde_json::value::RawValue;
 
 use crate::connection::Connection;
 use crate::failure::{Failure, Kind};
 use crate::nodes::Nodes;
-use crate::request::{Checked, check, diff_lines, is_final};
+use crate::request::{
+    Checked, approvals, asked, check, diff_lines, is_final, labelled, outdated, requester, state, who_can_approve,
+};
 use crate::table::WAITING;
 use crate::text::plain;
 
@@ -94,4 +102,109 @@ async fn published(
         return ConfigValue::from_base64(json.trim_matches('"')).map_err(|error| unreadable(&error));
     }
     ConfigValue::from_json_text(json).map_err(|error| unreadable(&error))
+}
+
+/// Everything that a reviewer should read, the change last.
+pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Difference, now: Timestamp) -> String {
+    let spec = &object.spec;
+    let status = object.status.clone().unwrap_or_default();
+    let asked_for = match spec.to_version {
+        Some(version) => format!("{} to version {version}", spec.operation),
+        None => spec.operation.clone(),
+    };
+    let value = translate::request_spec(spec).ok().and_then(|spec| spec.value);
+    let value_type = value.map(|value| value.value_type().to_string());
+    let text = labelled([
+        ("Request", object.name_any()),
+        ("Key", format!("{}/{}", path.trim_end_matches('/'), spec.key)),
+        ("Operation", asked_for),
+        ("Type", value_type.unwrap_or_default()),
+        ("State", state(object).to_owned()),
+        ("Outdated", outdated(&status).unwrap_or_default().to_owned()),
+        (
+            "Requested by",
+            format!("{}, {} ago", requester(object), asked(object, now)),
+        ),
+        ("On behalf of", spec.on_behalf_of.join(", ")),
+        ("Reason", spec.reason.clone().unwrap_or_default()),
+        ("Approvals", approvals(&status) + &who_can_approve(&status)),
+        ("Digest", status.digest.clone().unwrap_or_default()),
+    ]);
+    text + "\n" + &difference.render()
+}
+
+/// One block for each place that changed, with what was there and what is.
+pub(crate) fn unified(diff: &DiffView) -> String {
+    let mut text = String::new();
+    for entry in &diff.entries {
+        let DiffEntryView {
+            op,
+            pointer,
+            before,
+            after,
+            before_binary,
+            after_binary,
+        } = entry;
+        if !pointer.is_empty() {
+            // Writing to a string does not fail.
+            let _ = writeln!(text, "@ {pointer}");
+        }
+        let (before, after) = (
+            side(before.as_deref(), *before_binary),
+            side(after.as_deref(), *after_binary),
+        );
+        for (sign, side) in [('-', &before), ('+', &after)] {
+            if let Some(side) = side {
+                let _ = writeln!(text, "{sign}{side}");
+            }
+        }
+        if before.is_none() && after.is_none() {
+            let _ = writeln!(text, "{op}, not shown: the value is a secret");
+        }
+    }
+    if diff.truncated {
+        text += "… and more\n";
+    }
+    if diff.entries.is_empty() {
+        text += "Nothing changed.\n";
+    }
+    text
+}
+
+fn side(json: Option<&RawValue>, binary: Option<BinaryView>) -> Option<String> {
+    let bytes = || binary.map(|binary| format!("{} bytes, {}", binary.size, binary.digest));
+    json.map(|json| json.get().to_owned()).or_else(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::request::{example, table};
+
+    #[test]
+    fn a_reviewer_reads_everything_and_nothing_else() {
+        let (request, namespace) = example(
+            &json!({"state": "PendingReview", "digest": "sha256:ab", "requiredApprovals": 2,
+            "countedApprovals": 1, "eligibleApprovers": ["user:bob", "group:leads"], "diff": "-10\n+1000\n",
+            "conditions": [{"type": "Approved", "status": "Unknown", "reason": "Outdated", "message": "version 2 is live",
+                "lastTransitionTime": "2026-01-02T03:04:05Z"}]}),
+        );
+        let now = "2026-01-02T03:09:05Z".parse().expect("a time");
+        let text = describe(&request, &namespace.spec.path, &Difference::in_status(&request), now)
+            + "\n"
+            + &table(&[request], now);
+        insta::assert_snapshot!(anstream::adapter::strip_str(&text).to_string());
+    }
+
+    #[test]
+    fn each_change_has_its_place_and_both_sides() {
+        let diff = json!({"truncated": true, "masked": false, "entries": [
+            {"op": "replace", "path": "/limit", "before": 1, "value": null},
+            {"op": "add", "path": "/note", "value": "two\nlines"},
+            {"op": "replace", "path": "/password"}]});
+        let diff: DiffView = serde_json::from_str(&diff.to_string()).expect("a diff");
+        insta::assert_snapshot!(unified(&diff));
+    }
 }

@@ -15,8 +15,8 @@ use kube::{Resource, ResourceExt as _};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::command::diff::unified;
 use crate::connection::Connection;
+use crate::difference::unified;
 use crate::failure::{Failure, Kind};
 use crate::nodes::Nodes;
 use crate::person::Person;

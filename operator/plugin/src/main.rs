@@ -33,7 +33,7 @@ fn main() -> ExitCode {
     let args = args::Args::read();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     failure::report(match runtime {
-        Ok(runtime) => runtime.block_on(command::run(args)),
+        Ok(runtime) => runtime.block_on(command::run(args.options, args.command)),
         Err(error) => Err(failure::Kind::Fault.because(format!("cannot start: {error}"))),
     })
 }

@@ -10,12 +10,10 @@ use confman_translate as translate;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use crate::difference::Difference;
 use crate::failure::{Failure, Kind};
 use crate::suggested::KUBECTL_CONFMAN;
 use crate::table::{BAD, Cell, GOOD, QUIET, STRONG, Table, WAITING};
 use crate::text::{age, excerpt, plain};
-use crate::verdict::{who_can_approve, why_stalled};
 
 /// No key has more versions than this in practice; trying them all takes well under a second.
 const MOST_VERSIONS: u64 = 100_000;
@@ -108,35 +106,6 @@ pub(crate) fn outdated(status: &PublishRequestStatus) -> Option<&str> {
     let mut conditions = status.conditions.iter();
     let outdated = conditions.find(|condition| condition.reason == "Outdated")?;
     Some(&outdated.message)
-}
-
-/// Everything that a reviewer should read, the change last.
-pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Difference, now: Timestamp) -> String {
-    let spec = &object.spec;
-    let status = object.status.clone().unwrap_or_default();
-    let asked_for = match spec.to_version {
-        Some(version) => format!("{} to version {version}", spec.operation),
-        None => spec.operation.clone(),
-    };
-    let value = translate::request_spec(spec).ok().and_then(|spec| spec.value);
-    let value_type = value.map(|value| value.value_type().to_string());
-    let text = labelled([
-        ("Request", object.name_any()),
-        ("Key", format!("{}/{}", path.trim_end_matches('/'), spec.key)),
-        ("Operation", asked_for),
-        ("Type", value_type.unwrap_or_default()),
-        ("State", state(object).to_owned()),
-        ("Outdated", outdated(&status).unwrap_or_default().to_owned()),
-        (
-            "Requested by",
-            format!("{}, {} ago", requester(object), asked(object, now)),
-        ),
-        ("On behalf of", spec.on_behalf_of.join(", ")),
-        ("Reason", spec.reason.clone().unwrap_or_default()),
-        ("Approvals", approvals(&status) + &who_can_approve(&status)),
-        ("Digest", status.digest.clone().unwrap_or_default()),
-    ]);
-    text + "\n" + &difference.render()
 }
 
 /// One line for each label that has a content; further lines of it stand below the first.
@@ -236,6 +205,23 @@ pub(crate) fn example(status: &serde_json::Value) -> (PublishRequest, ConfigName
     (request, serde_json::from_value(namespace).expect("a namespace"))
 }
 
+/// Why a request goes no further, with everything that the schema does not allow.
+pub(crate) fn why_stalled(status: &PublishRequestStatus) -> Option<String> {
+    let mut conditions = status.conditions.iter();
+    let stalled = conditions.find(|condition| condition.type_ == "Stalled" && condition.status == "True")?;
+    let violations = status.violations.iter();
+    let violations = violations.map(|violation| format!("\n  {}: {}", violation.pointer, violation.message));
+    Some(stalled.message.clone() + &violations.collect::<String>())
+}
+
+/// `; can be given by …`.
+pub(crate) fn who_can_approve(status: &PublishRequestStatus) -> String {
+    match status.eligible_approvers.as_slice() {
+        [] => String::new(),
+        subjects => format!("; {} can approve", subjects.join(", ")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use confman_api::ids::ConfigKey;
@@ -274,20 +260,5 @@ mod tests {
         );
         let (early, namespace) = example(&json!({}));
         assert_eq!(check(&early, &namespace).expect_err("no digest").kind, Kind::Unfinished);
-    }
-
-    #[test]
-    fn a_reviewer_reads_everything_and_nothing_else() {
-        let (request, namespace) = example(
-            &json!({"state": "PendingReview", "digest": "sha256:ab", "requiredApprovals": 2,
-            "countedApprovals": 1, "eligibleApprovers": ["user:bob", "group:leads"], "diff": "-10\n+1000\n",
-            "conditions": [{"type": "Approved", "status": "Unknown", "reason": "Outdated", "message": "version 2 is live",
-                "lastTransitionTime": "2026-01-02T03:04:05Z"}]}),
-        );
-        let now = "2026-01-02T03:09:05Z".parse().expect("a time");
-        let text = describe(&request, &namespace.spec.path, &Difference::in_status(&request), now)
-            + "\n"
-            + &table(&[request], now);
-        insta::assert_snapshot!(anstream::adapter::strip_str(&text).to_string());
     }
 }

@@ -4,11 +4,9 @@ use std::fmt;
 use std::sync::OnceLock;
 
 use clap::parser::ValueSource;
-use clap::{ArgMatches, CommandFactory as _};
+use clap::{ArgMatches, Command};
 use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
-
-use crate::args::Args;
 
 /// `kubectl confman` as the caller types it again: in the same place, as the same person.
 pub(crate) const KUBECTL_CONFMAN: Typed = Typed;
@@ -36,15 +34,15 @@ pub(crate) fn for_others(request: &PublishRequest) -> String {
 }
 
 /// Remembers what was given on the command line.
-pub(crate) fn remember(matches: &ArgMatches) {
+pub(crate) fn remember(command: &Command, matches: &ArgMatches) {
     // It is read once.
-    let _ = GIVEN.set(given(matches));
+    let _ = GIVEN.set(given(command, matches));
 }
 
 /// How Kubernetes and the nodes are reached. Credentials are not repeated: screens are copied to others.
-fn given(matches: &ArgMatches) -> String {
+pub(crate) fn given(command: &Command, matches: &ArgMatches) -> String {
     let mut given = String::new();
-    for argument in Args::command().get_arguments() {
+    for argument in command.get_arguments() {
         let is_repeated = argument.get_help_heading().is_some() && !argument.is_hide_env_values_set();
         let id = argument.get_id().as_str();
         // What is in the environment is there the next time, too.
@@ -69,33 +67,4 @@ fn quoted(word: &str) -> String {
         return word.to_owned();
     }
     format!("'{}'", word.replace('\'', r"'\''"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_suggestion_repeats_where_and_as_whom_and_no_credential() {
-        let given = |line: &[&str]| {
-            let line = ["kubectl-confman"].iter().chain(line);
-            given(&Args::command().try_get_matches_from(line).expect("it makes sense"))
-        };
-        assert_eq!(given(&["review"]), "");
-        let options = given(&["-n", "apps", "review", "--context", "bob's laptop", "-o", "wide"]);
-        assert_eq!(options, r" -n apps --context 'bob'\''s laptop'");
-        let options = given(&[
-            "get",
-            "a/b",
-            "--api-key",
-            "open-sesame",
-            "--as",
-            "ada",
-            "--as-group",
-            "a",
-            "--as-group",
-            "b",
-        ]);
-        assert_eq!(options, " --as ada --as-group a --as-group b");
-    }
 }

@@ -13,11 +13,10 @@ use kube::runtime::{WatchStreamExt as _, watcher};
 use kube::{Resource, ResourceExt as _};
 use serde::de::DeserializeOwned;
 
-use crate::command::decide::Decision;
 use crate::connection::Connection;
 use crate::failure::{Failure, Kind};
 use crate::output::Progress;
-use crate::request::{approvals, state};
+use crate::request::{approvals, state, who_can_approve, why_stalled};
 use crate::suggested::{KUBECTL_CONFMAN, for_others};
 use crate::text::plain;
 
@@ -201,20 +200,34 @@ pub(crate) fn changed_nothing(status: &PublishRequestStatus) -> bool {
     conditions.any(|condition| condition.reason == "AlreadyPublished")
 }
 
-/// Why a request goes no further, with everything that the schema does not allow.
-pub(crate) fn why_stalled(status: &PublishRequestStatus) -> Option<String> {
-    let mut conditions = status.conditions.iter();
-    let stalled = conditions.find(|condition| condition.type_ == "Stalled" && condition.status == "True")?;
-    let violations = status.violations.iter();
-    let violations = violations.map(|violation| format!("\n  {}: {}", violation.pointer, violation.message));
-    Some(stalled.message.clone() + &violations.collect::<String>())
+/// What somebody says to a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Decision {
+    Approve,
+    Reject,
+    Publish,
+    Withdraw,
 }
 
-/// `; can be given by …`.
-pub(crate) fn who_can_approve(status: &PublishRequestStatus) -> String {
-    match status.eligible_approvers.as_slice() {
-        [] => String::new(),
-        subjects => format!("; {} can approve", subjects.join(", ")),
+impl Decision {
+    /// As it stands in a review.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Approve => "Approve",
+            Self::Reject => "Reject",
+            Self::Publish => "Publish",
+            Self::Withdraw => "Withdraw",
+        }
+    }
+
+    /// The step that the cluster records for it.
+    pub(crate) const fn step(self) -> &'static str {
+        match self {
+            Self::Approve => "Approved",
+            Self::Reject => "Rejected",
+            Self::Publish => "Published",
+            Self::Withdraw => "Withdrawn",
+        }
     }
 }
 

@@ -16,47 +16,16 @@ use serde_json::json;
 
 use super::review::waits_for;
 use crate::connection::Connection;
-use crate::difference::Difference;
+use crate::difference::{Difference, describe};
 use crate::failure::{Failure, Kind, kubernetes};
 use crate::governance::Address;
 use crate::output::{tell, write};
 use crate::person::Person;
-use crate::request::{Checked, check, describe, is_final, state};
+use crate::request::{Checked, check, is_final, state};
 use crate::suggested::KUBECTL_CONFMAN;
 use crate::table::STRONG;
-use crate::verdict::{self, Patience};
+use crate::verdict::{self, Decision, Patience};
 use crate::{candidates, chosen};
-
-/// What somebody says to a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Decision {
-    Approve,
-    Reject,
-    Publish,
-    Withdraw,
-}
-
-impl Decision {
-    /// As it stands in a review.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Approve => "Approve",
-            Self::Reject => "Reject",
-            Self::Publish => "Publish",
-            Self::Withdraw => "Withdraw",
-        }
-    }
-
-    /// The step that the cluster records for it.
-    pub(crate) const fn step(self) -> &'static str {
-        match self {
-            Self::Approve => "Approved",
-            Self::Reject => "Rejected",
-            Self::Publish => "Published",
-            Self::Withdraw => "Withdrawn",
-        }
-    }
-}
 
 /// Which request, and how sure the caller is.
 #[derive(Clone, Debug, clap::Args)]

@@ -9,11 +9,11 @@ use serde::Serialize;
 
 use crate::connection::Connection;
 use crate::failure::Failure;
-use crate::request::{approvals, outdated, requester, state};
+use crate::request::{approvals, outdated, requester, state, why_stalled};
 use crate::suggested::{KUBECTL_CONFMAN, for_others};
 use crate::table::STRONG;
 use crate::text::plain;
-use crate::verdict::{changed_nothing, published, why_stalled};
+use crate::verdict::{changed_nothing, published};
 use crate::{candidates, chosen};
 
 /// Which request.

@@ -8,12 +8,12 @@ use serde_json::json;
 
 use crate::candidates;
 use crate::connection::Connection;
-use crate::difference::Difference;
+use crate::difference::{Difference, describe};
 use crate::failure::Failure;
 use crate::governance::{self, Address, Change, Governed, Standing, nothing_waits, waiting};
 use crate::output::{Format, write};
 use crate::person::Person;
-use crate::request::{check, describe, is_final, requester, state, table};
+use crate::request::{check, is_final, requester, state, table};
 use crate::suggested::KUBECTL_CONFMAN;
 
 /// Which requests.

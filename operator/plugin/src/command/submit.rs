@@ -11,9 +11,9 @@ use crate::connection::Connection;
 use crate::draft;
 use crate::failure::{Failure, Kind, kubernetes};
 use crate::output::tell;
-use crate::request::{approvals, is_final, is_refused, is_repeated};
+use crate::request::{approvals, is_final, is_refused, is_repeated, who_can_approve};
 use crate::value::Change;
-use crate::verdict::{self, Told, parse_duration, who_can_approve};
+use crate::verdict::{self, Told, parse_duration};
 
 /// The cluster takes a request within a moment, or says why not.
 const ACCEPTED_WITHIN: Duration = Duration::from_secs(30);

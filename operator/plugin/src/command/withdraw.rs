@@ -5,11 +5,12 @@ use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Preconditions};
 
-use super::decide::{Decision, Remark, decide, digest_of};
+use super::decide::{Remark, decide, digest_of};
 use crate::connection::Connection;
 use crate::failure::{Failure, kubernetes};
 use crate::person::Person;
 use crate::request::requester;
+use crate::verdict::Decision;
 use crate::{candidates, chosen};
 
 /// Which request.

@@ -2,14 +2,14 @@
 
 use std::ops::ControlFlow;
 
-use super::{Consent, Decision, is_confirmed, is_read, unread, write_review};
+use super::{Consent, is_confirmed, is_read, unread, write_review};
 use crate::connection::Connection;
 use crate::failure::{Failure, Kind};
 use crate::governance::{Change, Governed, Standing, nothing_waits};
 use crate::output::write;
 use crate::person::Person;
 use crate::suggested::KUBECTL_CONFMAN;
-use crate::verdict::{Look, follow, of_refusals};
+use crate::verdict::{Decision, Look, follow, of_refusals};
 
 /// Shows what gets looser, asks, and decides about exactly that.
 pub(super) async fn run<K: Governed>(
