@@ -35,11 +35,10 @@ struct Arguments {
     /// Does every other fault while a slow link, a slow disk or a wrong clock goes on.
     #[arg(long)]
     pairs: bool,
-    /// Lets the nodes make one mistake after the other, and fails unless each is noticed. Needs the program that
-    /// `make mistakes` builds.
+    /// Builds the nodes with each storage and node patch of e2e/mutations in turn, and fails unless each is caught.
     #[arg(long)]
     mistakes: bool,
-    /// Lets them make this one, and fails unless it is noticed.
+    /// Fails unless the run catches this mutation, which the nodes must have been built with; `make mistakes` does that.
     #[arg(long)]
     mistake: Option<String>,
     /// Keeps the logs of the nodes and the history, also if nothing was wrong.

@@ -48,7 +48,6 @@ pub struct Cluster {
     /// Stands between each node and the clock of the machine.
     clock: PathBuf,
     program: PathBuf,
-    mistake: Option<&'static str>,
     logs: PathBuf,
     folder: PathBuf,
 }
@@ -62,13 +61,9 @@ struct Node {
 }
 
 impl Cluster {
-    /// Starts so many nodes, which make this `mistake`, with their files in `folder` and their logs in `logs`, and waits until
-    /// all are ready.
-    pub async fn start(
-        count: usize,
-        mistake: Option<&'static str>,
-        (folder, logs): (&Path, &Path),
-    ) -> anyhow::Result<Self> {
+    /// Starts so many nodes with their files in `folder` and their logs in `logs`, and waits until all are ready. The second
+    /// parameter is deprecated and ignored: a mutation is compiled into the node.
+    pub async fn start(count: usize, _: Option<&'static str>, (folder, logs): (&Path, &Path)) -> anyhow::Result<Self> {
         let foundation = Foundation::lay(folder)?;
         let network = Network::lay(count)?;
         let addresses: Vec<_> = (0..count).map(addresses_of).collect();
@@ -86,8 +81,7 @@ impl Cluster {
             nodes,
             starts: Arc::new((0..count).map(|_| AtomicU32::new(0)).collect()),
             clock: clock_library()?,
-            program: beside_this_program(mistake.map_or("confman-node", |_| "confman-node-mistaken"))?,
-            mistake,
+            program: beside_this_program("confman-node")?,
             people: People::new(),
             logs: logs.to_owned(),
             folder: folder.to_owned(),
@@ -161,7 +155,6 @@ impl Cluster {
         let life = self.starts[node].fetch_add(1, Ordering::SeqCst);
         let mut command = Network::at(node, &command);
         command.envs(SNAPSHOTS).envs(CLOCK);
-        command.envs(self.mistake.map(|mistake| ("CONFMAN_MISTAKE", mistake)));
         command
             .env("LD_PRELOAD", &self.clock)
             .env("FAKETIME_TIMESTAMP_FILE", self.clock_file(node));

@@ -10,10 +10,7 @@ use super::fault::Kind;
 use super::oracle::Broken;
 use super::run::{Plan, run};
 
-/// Runs until a mistake has to be noticed: what it breaks takes a coincidence.
-const RUNS: usize = 10;
-
-/// A mistake of `confman_store::planted`, and how it shows.
+/// A patch of `e2e/mutations`, and the violation that it causes.
 struct Planted {
     name: &'static str,
     /// Faults that bring it out.
@@ -56,31 +53,22 @@ const PLANTED: [Planted; 5] = [
     },
 ];
 
-/// Runs `program`, this one, with `--mistake` for each mistake until it is noticed: every run needs a room of its own.
+/// Runs `e2e/scripts/mutations` for the mutations that chaos must catch. It builds its own binaries, so the path is ignored.
 ///
 /// # Errors
-/// Names the mistakes that were not noticed.
-pub async fn hunt(program: &Path, seed: u64) -> anyhow::Result<()> {
-    let mut missed = Vec::new();
-    for planted in &PLANTED {
-        let mut is_noticed = false;
-        for seed in (seed..).take(RUNS) {
-            let mut run = Command::new(program);
-            run.args(["--mistake", planted.name, "--seed", &seed.to_string()]);
-            is_noticed = run.status().await.context("run this program again")?.success();
-            if is_noticed {
-                break;
-            }
-        }
-        if !is_noticed {
-            missed.push(planted.name);
-        }
-    }
-    anyhow::ensure!(missed.is_empty(), "nobody noticed {missed:?}");
+/// If a mutation is not caught.
+pub async fn hunt(_: &Path, seed: u64) -> anyhow::Result<()> {
+    let mut script = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/mutations"));
+    script.arg("run").args(PLANTED.map(|planted| planted.name));
+    let status = script.env("SEED", seed.to_string()).status().await;
+    anyhow::ensure!(
+        status.context("run the mutations")?.success(),
+        "a mutation was not caught"
+    );
     Ok(())
 }
 
-/// Runs `plan` with nodes that make the mistake `name`, and the faults that bring it out.
+/// Runs `plan` with the faults that expose the mutation `name`, which the nodes must have been built with.
 ///
 /// # Errors
 /// If it is not noticed, with what was found instead.

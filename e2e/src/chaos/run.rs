@@ -42,7 +42,7 @@ pub struct Plan {
     pub rounds: u32,
     /// Whether a fault may be done while another one goes on.
     pub in_pairs: bool,
-    /// A mistake that the nodes make; they are those of `make mistakes` then.
+    /// The mutation that the nodes were built with, if any; the run is then expected to fail.
     pub mistake: Option<&'static str>,
     /// Whether the logs and the history stay there also if nothing was wrong.
     pub keeps_logs: bool,
@@ -89,7 +89,7 @@ pub async fn run(plan: &Plan, folder: &Path) -> anyhow::Result<Report> {
 async fn play(plan: &Plan, data: &Path, logs: &Path) -> anyhow::Result<Report> {
     let began = Instant::now();
     let random = Random::new(plan.seed);
-    let mut cluster = Cluster::start(plan.nodes, plan.mistake, (data, logs)).await?;
+    let mut cluster = Cluster::start(plan.nodes, None, (data, logs)).await?;
     let monitor = Monitor::start(&cluster);
     let watchers = Watchers::start(&cluster, &random).await?;
     let recorder = Recorder::start();

@@ -151,6 +151,15 @@ pub(crate) fn sampled(count: usize) -> impl Iterator<Item = World> {
     (0..count).map(move |_| play(&strategy.new_tree(&mut runner).expect("a history").current()))
 }
 
+/// Mutations name this test, because its histories are the same on every run.
+#[test]
+fn the_judge_accepts_a_fixed_sample_of_histories() {
+    for world in sampled(512) {
+        let mut judge = Judge::default();
+        world.log.iter().for_each(|entry| judge.judge(entry));
+    }
+}
+
 #[test]
 fn histories_reach_publications_and_every_refusal_that_matters() {
     let mut outcomes: BTreeMap<String, usize> = BTreeMap::new();
