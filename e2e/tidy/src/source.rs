@@ -144,8 +144,8 @@ mod tests {
 
     #[test]
     fn comments_and_literals_hide_what_looks_like_code() {
-        let text = r###"a /* b /* c */ d */ "e\"f" r#"g"h"# '"' '\'' b'}' &'i r#type // j
-            k::l"###;
+        let text = r##"a /* b /* c */ d */ "e\"f" r#"g"h"# '"' '\'' b'}' &'i r#type // j
+            k::l"##;
         assert_eq!(tokens(text).join(" "), r#"a " " " " b " & ' i r # type k :: l"#);
     }
 }
