@@ -13,7 +13,7 @@ pub fn includes(files: &[TrackedFile]) -> Vec<Finding> {
     let is_include = |tokens: &[&str]| {
         matches!(
             tokens,
-            ["#", "[", "path", "=", ..] | [",", "path", "=", "\"", ")", "]"] | ["include", "!", "(", "\"", ..]
+            ["#", "[", "path", "=", ..] | [",", "path", "=", "\"", ")", "]", ..] | ["include", "!", "(", "\"", ..]
         )
     };
     let sources = files.iter().filter(|file| file.is("rs"));

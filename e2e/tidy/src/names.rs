@@ -52,7 +52,8 @@ fn check_file(file: &TrackedFile) -> Vec<Finding> {
         ));
     }
     let stems = file.path.split('/').map(|part| part.split('.').next().unwrap_or(part));
-    if let Some(vague) = stems.into_iter().find(|stem| VAGUE.contains(stem)) {
+    // `common.proto` is the conventional name for shared messages.
+    if let Some(vague) = stems.into_iter().find(|stem| VAGUE.contains(stem) && !file.is("proto")) {
         findings.push(Finding::new(
             &file.path,
             0,
