@@ -9,7 +9,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
 use kube::api::{DeleteParams, DynamicObject, ObjectMeta, Patch, PatchParams, PostParams};
 use kube::{Api, Resource as _, ResourceExt as _};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::model::{CLUSTER_ID, Done, LOST, OF, Observed, Plan, Recovery, STAMP_KEYS, Step, TOKEN, Tracked};
 use super::plan::recovery;
@@ -102,7 +102,7 @@ async fn register_stamp_key(
 struct Secrets {
     api: Api<Secret>,
     names: Names,
-    labels: Value,
+    labels: metadata::Labels,
     id: String,
 }
 
@@ -213,7 +213,6 @@ impl Secrets {
     }
 
     fn secret(&self, name: String, data: Vec<(String, String)>) -> Secret {
-        let labels = serde_json::from_value(self.labels.clone());
         let data = data
             .into_iter()
             .map(|(name, text)| (name, ByteString(text.into_bytes())));
@@ -221,7 +220,7 @@ impl Secrets {
             metadata: ObjectMeta {
                 name: Some(name),
                 namespace: Some(self.names.namespace.clone()),
-                labels: Some(labels.expect("labels are names and texts")),
+                labels: Some(self.labels.clone()),
                 annotations: Some([(CLUSTER_ID.to_owned(), self.id.clone())].into()),
                 ..ObjectMeta::default()
             },

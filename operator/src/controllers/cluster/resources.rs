@@ -1,5 +1,6 @@
 //! The Kubernetes objects of a cluster, as they should be.
 
+mod convert;
 pub(crate) mod metadata;
 pub(crate) mod pod;
 mod policies;
@@ -11,13 +12,14 @@ pub(crate) mod tls;
 pub(crate) mod unowned;
 
 use confman_crds::ConfmanCluster;
-use kube::api::DynamicObject;
+use k8s_openapi::api::core::v1::{ConfigMap, ServiceAccount};
+use kube::api::{DynamicObject, ObjectMeta};
 use kube::core::{ApiResource, GroupVersionKind};
 use kube::{Api, Client, ResourceExt as _};
-use serde_json::{Value, json};
 
-use self::metadata::{owned, selector};
-use self::policies::network_policy;
+use self::convert::convert;
+use self::metadata::{named, owned};
+use self::policies::{disruption_budget, network_policy};
 use self::services::{client_service, peers_service};
 use self::statefulset::stateful_set;
 use super::model::Surroundings;
@@ -28,22 +30,30 @@ use crate::runtime::service_accounts::TokenIssuer;
 /// Everything but Secrets.
 pub(crate) fn children(cluster: &ConfmanCluster, surroundings: &Surroundings<'_>) -> Vec<DynamicObject> {
     let names = Names::of(cluster);
+    let service_account = ServiceAccount {
+        metadata: ObjectMeta {
+            annotations: Some(cluster.spec.service_account_annotations.clone()),
+            ..named(&names.cluster)
+        },
+        automount_service_account_token: Some(false),
+        ..ServiceAccount::default()
+    };
+    let issuer = surroundings.token_issuer.map(|issuer| service_accounts(&names, issuer));
     let objects = [
-        json!({"apiVersion": "v1", "kind": "ServiceAccount", "automountServiceAccountToken": false,
-            "metadata": {"name": names.cluster, "annotations": cluster.spec.service_account_annotations}}),
-        peers_service(&names),
-        client_service(cluster, &names),
-        json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": names.cluster},
-            "spec": {"maxUnavailable": 1, "selector": {"matchLabels": selector(&names)}}}),
-        network_policy(&names, surroundings.operator_namespace),
-        stateful_set(cluster, &names, surroundings),
+        tls::certificate(cluster, &names),
+        tls::server_ca(cluster, &names, surroundings.server_ca)
+            .as_ref()
+            .map(convert),
+        issuer.as_ref().map(convert),
+        Some(convert(&service_account)),
+        Some(convert(&peers_service(&names))),
+        Some(convert(&client_service(cluster, &names))),
+        Some(convert(&disruption_budget(&names))),
+        Some(convert(&network_policy(&names, surroundings.operator_namespace))),
+        Some(stateful_set(cluster, &names, surroundings)),
     ];
-    tls::objects(cluster, &names, surroundings.server_ca)
-        .into_iter()
-        .chain(surroundings.token_issuer.map(|issuer| service_accounts(&names, issuer)))
-        .chain(objects)
-        .map(|object| owned(cluster, &names, object))
-        .collect()
+    let objects = objects.into_iter().flatten();
+    objects.map(|object| owned(cluster, &names, object)).collect()
 }
 
 /// Where an object of a cluster is read and written.
@@ -58,7 +68,13 @@ pub(crate) fn api(object: &DynamicObject, client: &Client) -> Result<Api<Dynamic
     ))
 }
 
-fn service_accounts(names: &Names, TokenIssuer { issuer, jwks }: &TokenIssuer) -> Value {
-    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": names.service_accounts()},
-        "data": {"issuer": issuer, "jwks": jwks}})
+fn service_accounts(names: &Names, TokenIssuer { issuer, jwks }: &TokenIssuer) -> ConfigMap {
+    ConfigMap {
+        metadata: named(&names.service_accounts()),
+        data: Some([("issuer".to_owned(), issuer.clone()), ("jwks".to_owned(), jwks.clone())].into()),
+        ..ConfigMap::default()
+    }
 }
+
+#[cfg(test)]
+mod tests;

@@ -11,11 +11,10 @@ use confman_crds::{ConfigNamespace, Webhook};
 use confman_translate as translate;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
-use kube::api::{Patch, PatchParams};
+use kube::api::{ObjectMeta, Patch, PatchParams};
 use kube::{Api, ResourceExt as _};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
-use serde_json::json;
 
 use super::model::Trouble;
 use crate::error::{Error, is_forbidden};
@@ -177,7 +176,14 @@ async fn write(object: &ConfigNamespace, files: BTreeMap<String, ByteString>, co
     let of = format!("{}/{}", object.namespace().unwrap_or_default(), object.name_any());
     let of = Digest::of(of.as_bytes()).to_string();
     let manager = format!("{FIELD_MANAGER}-webhooks-{}", &of[7..23]);
-    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "data": files});
+    let secret = Secret {
+        metadata: ObjectMeta {
+            name: Some(name.clone()),
+            ..ObjectMeta::default()
+        },
+        data: Some(files),
+        ..Secret::default()
+    };
     let written = api
         .patch(&name, &PatchParams::apply(&manager).force(), &Patch::Apply(&secret))
         .await;
@@ -188,6 +194,8 @@ async fn write(object: &ConfigNamespace, files: BTreeMap<String, ByteString>, co
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn webhook() -> Webhook {

@@ -3,53 +3,62 @@
 use std::collections::BTreeMap;
 
 use confman_crds::ConfmanCluster;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::Resource as _;
-use kube::api::DynamicObject;
-use serde_json::{Map, Value, json};
+use kube::api::{DynamicObject, ObjectMeta};
 
 use crate::names::Names;
 
-/// Adds what all have: Kubernetes namespace, labels, annotations, owner.
-pub(crate) fn owned(cluster: &ConfmanCluster, names: &Names, mut object: Value) -> DynamicObject {
-    object["metadata"]["namespace"] = json!(names.namespace);
-    object["metadata"]["labels"] = labels(cluster, names);
-    let annotations = annotations(cluster, object["metadata"]["annotations"].take());
-    if annotations != json!({}) {
-        object["metadata"]["annotations"] = annotations;
+/// Labels or annotations.
+pub(crate) type Labels = BTreeMap<String, String>;
+
+/// Metadata with nothing but a name.
+pub(super) fn named(name: &str) -> ObjectMeta {
+    ObjectMeta {
+        name: Some(name.to_owned()),
+        ..ObjectMeta::default()
     }
-    object["metadata"]["ownerReferences"] = json!([cluster.controller_owner_ref(&())]);
-    serde_json::from_value(object).expect("children are written in the shape of an object")
+}
+
+/// Adds what all have: Kubernetes namespace, labels, annotations, owner.
+pub(super) fn owned(cluster: &ConfmanCluster, names: &Names, mut object: DynamicObject) -> DynamicObject {
+    let metadata = &mut object.metadata;
+    metadata.namespace = Some(names.namespace.clone());
+    metadata.labels = Some(labels(cluster, names));
+    let annotations = annotations(cluster, metadata.annotations.take().unwrap_or_default());
+    metadata.annotations = (!annotations.is_empty()).then_some(annotations);
+    metadata.owner_references = cluster.controller_owner_ref(&()).map(|owner| vec![owner]);
+    object
 }
 
 /// Labels that find the pods of a cluster; never changed.
-pub(crate) fn selector(names: &Names) -> Value {
-    json!({"app.kubernetes.io/name": "confman", "app.kubernetes.io/instance": names.cluster})
+pub(super) fn selector_labels(names: &Names) -> Labels {
+    Labels::from([
+        ("app.kubernetes.io/name".to_owned(), "confman".to_owned()),
+        ("app.kubernetes.io/instance".to_owned(), names.cluster.clone()),
+    ])
 }
 
-/// Labels of every object of a cluster.
-pub(crate) fn labels(cluster: &ConfmanCluster, names: &Names) -> Value {
-    let own = json!({
-        "app.kubernetes.io/name": "confman",
-        "app.kubernetes.io/instance": names.cluster,
-        "app.kubernetes.io/component": "node",
-        "app.kubernetes.io/managed-by": "confman-operator",
-    });
-    let given = cluster.spec.metadata.as_ref().map(|metadata| &metadata.labels);
-    beside(given, own)
-}
-
-/// Annotations of an object that has its `own`.
-pub(crate) fn annotations(cluster: &ConfmanCluster, own: Value) -> Value {
-    let given = cluster.spec.metadata.as_ref().map(|metadata| &metadata.annotations);
-    beside(given, own)
-}
-
-/// What the spec gives and what is our `own`, which holds where both say something.
-fn beside(given: Option<&BTreeMap<String, String>>, own: Value) -> Value {
-    let given = given.into_iter().flatten();
-    let mut all: Map<_, _> = given.map(|(name, value)| (name.clone(), json!(value))).collect();
-    if let Value::Object(own) = own {
-        all.extend(own);
+/// Selects the pods of a cluster.
+pub(super) fn selector(names: &Names) -> LabelSelector {
+    LabelSelector {
+        match_labels: Some(selector_labels(names)),
+        match_expressions: None,
     }
-    Value::Object(all)
+}
+
+/// Labels of every object of a cluster; ours override those of the spec.
+pub(crate) fn labels(cluster: &ConfmanCluster, names: &Names) -> Labels {
+    let mut labels = cluster.spec.metadata.clone().unwrap_or_default().labels;
+    labels.extend(selector_labels(names));
+    labels.insert("app.kubernetes.io/component".to_owned(), "node".to_owned());
+    labels.insert("app.kubernetes.io/managed-by".to_owned(), "confman-operator".to_owned());
+    labels
+}
+
+/// Annotations of the spec, overridden by the object's `own`.
+pub(super) fn annotations(cluster: &ConfmanCluster, own: Labels) -> Labels {
+    let mut annotations = cluster.spec.metadata.clone().unwrap_or_default().annotations;
+    annotations.extend(own);
+    annotations
 }

@@ -1,16 +1,22 @@
 //! The pod template.
 
-use confman_crds::{Backup, BackupPlace, ConfmanCluster, RestoreFrom, TlsMode};
-use k8s_openapi::api::core::v1::PodSpec;
-use serde_json::{Value, json};
+use confman_crds::{BackupPlace, ConfmanCluster, RestoreFrom, TlsMode};
+use k8s_openapi::api::core::v1::{
+    Capabilities, ConfigMapVolumeSource, Container, ContainerPort, EnvFromSource, EnvVar, EnvVarSource, HTTPGetAction,
+    KeyToPath, Lifecycle, LifecycleHandler, ObjectFieldSelector, PersistentVolumeClaimVolumeSource, PodSecurityContext,
+    PodSpec, Probe, SeccompProfile, SecretEnvSource, SecretVolumeSource, SecurityContext, SleepAction, Volume,
+    VolumeMount,
+};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
+use super::convert::convert;
 use super::metadata::selector;
 use super::secrets::CLIENTS;
 use super::settings::{self, variable};
-use super::tls::secret_name;
-use crate::controllers::cluster::model::{Recovery, STAMP_KEYS, Surroundings};
+use super::tls;
+use crate::controllers::cluster::model::{STAMP_KEYS, Surroundings};
 use crate::names::Names;
-use crate::node_client::courier::{CERTIFICATE, KEY};
+use crate::node_client::courier::{CERTIFICATE, INTERNAL_PORT, KEY, PEER_PORT};
 
 /// Group that volumes are given to, so that nodes may write there whatever user their image names.
 const GROUP: i64 = 65_532;
@@ -20,262 +26,331 @@ const TERMINATION_GRACE_S: i64 = 30;
 const LINGER_S: i64 = 3;
 
 /// Variable of a node: id of its cluster.
-pub(crate) const CLUSTER_ID: &str = "CONFMAN_CLUSTER_ID";
-
+const CLUSTER_ID: &str = "CONFMAN_CLUSTER_ID";
 /// Entry of the Secret with sealing keys.
 pub(crate) const SEALING_KEYS: &str = "keys";
-const SEALING_FOLDER: &str = "/etc/confman/sealing";
+const DATA_DIR: &str = "/var/lib/confman";
 
-const TLS_DIR: &str = "/etc/confman/http-tls";
+/// Name and number of a container port.
+pub(super) type Port = (&'static str, u16);
+pub(super) const HTTP: Port = ("http", 8080);
+pub(super) const INTERNAL: Port = ("internal", INTERNAL_PORT);
+pub(super) const PEERS: Port = ("peers", PEER_PORT);
+pub(super) const METRICS: Port = ("metrics", 9090);
+pub(super) const PORTS: [Port; 4] = [HTTP, INTERNAL, PEERS, METRICS];
 
-pub(crate) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surroundings<'_>) -> Value {
-    let mut pod = plain_pod(cluster, names, surroundings.cluster_id);
-    if !surroundings.chooses_ids {
-        pod["securityContext"]["fsGroup"] = json!(GROUP);
+pub(super) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surroundings<'_>) -> PodSpec {
+    let pull_secrets = &cluster.spec.image_pull_secrets;
+    let mut pod = PodSpec {
+        service_account_name: Some(names.cluster.clone()),
+        automount_service_account_token: Some(false),
+        enable_service_links: Some(false),
+        termination_grace_period_seconds: Some(TERMINATION_GRACE_S),
+        security_context: Some(PodSecurityContext {
+            run_as_non_root: Some(true),
+            fs_group: (!surroundings.chooses_ids).then_some(GROUP),
+            fs_group_change_policy: Some("OnRootMismatch".to_owned()),
+            seccomp_profile: Some(SeccompProfile {
+                type_: "RuntimeDefault".to_owned(),
+                localhost_profile: None,
+            }),
+            ..PodSecurityContext::default()
+        }),
+        image_pull_secrets: (!pull_secrets.is_empty()).then(|| convert(pull_secrets)),
+        ..settings::placement(cluster, &selector(names))
+    };
+    let mut node = container(cluster, names, surroundings.cluster_id);
+    for volume in config_volumes(cluster, names) {
+        mount_config(&mut pod, &mut node, volume);
     }
-    add_backups(&mut pod, cluster, names);
-    mount_sealing_keys(&mut pod, cluster);
-    add_tls(&mut pod, cluster, names);
+    add_backups(&mut pod, &mut node, cluster, names);
+    if let Some(secret) = &cluster.spec.encryption_key_secret_ref {
+        // Like API keys they may come later.
+        let directory = mount_config(&mut pod, &mut node, secret_volume("sealing", optional(&secret.name)));
+        push(
+            &mut node.env,
+            variable("CONFMAN_SEALING_KEYS", &format!("{directory}/{SEALING_KEYS}")),
+        );
+    }
+    if let Some(volume) = tls_volume(cluster, names) {
+        let directory = mount_config(&mut pod, &mut node, volume);
+        push(&mut node.env, variable("CONFMAN_HTTP_TLS_DIR", &directory));
+    }
+    // The pod that peers reach at `address` recovers its volume before its node starts. Every pod has this for good: in the others it
+    // moves away what they have of the lost cluster, also where a machine comes back with it much later.
     if let Some((recovery, address)) = surroundings.recovered {
-        add_recovery(&mut pod, recovery, address);
+        let arguments = ["recover", "--lost-cluster-id", &recovery.lost, "--once-at", address].map(str::to_owned);
+        push(
+            &mut pod.init_containers,
+            init_container(&node, "recover", arguments.into()),
+        );
     }
+    pod.containers = vec![node];
     pod
 }
 
-/// Without what only some clusters want.
-fn plain_pod(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Value {
-    let keys = cluster
-        .spec
-        .auth
-        .as_ref()
-        .and_then(|auth| auth.api_keys_secret_ref.as_ref());
+fn container(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Container {
+    let probe = |path: &str, period_seconds, timeout_seconds, failure_threshold| Probe {
+        http_get: Some(HTTPGetAction {
+            path: Some(path.to_owned()),
+            port: IntOrString::String(HTTP.0.to_owned()),
+            scheme: cluster.spec.tls.is_some().then(|| "HTTPS".to_owned()),
+            ..HTTPGetAction::default()
+        }),
+        period_seconds: Some(period_seconds),
+        timeout_seconds,
+        failure_threshold,
+        ..Probe::default()
+    };
+    let ports = PORTS.map(|(name, port)| ContainerPort {
+        name: Some(name.to_owned()),
+        container_port: port.into(),
+        ..ContainerPort::default()
+    });
+    Container {
+        name: "node".to_owned(),
+        image: Some(cluster.spec.image.clone()),
+        args: Some(vec!["run".to_owned()]),
+        env: Some(environment(cluster, names, cluster_id)),
+        ports: Some(ports.into()),
+        // Opening a large volume takes long; a node that has opened it answers at once.
+        startup_probe: Some(probe("/health", 1, None, Some(300))),
+        liveness_probe: Some(probe("/health", 10, Some(5), None)),
+        readiness_probe: Some(probe("/health/ready", 2, Some(2), None)),
+        lifecycle: Some(Lifecycle {
+            pre_stop: Some(LifecycleHandler {
+                sleep: Some(SleepAction { seconds: LINGER_S }),
+                ..LifecycleHandler::default()
+            }),
+            ..Lifecycle::default()
+        }),
+        security_context: Some(SecurityContext {
+            allow_privilege_escalation: Some(false),
+            read_only_root_filesystem: Some(true),
+            capabilities: Some(Capabilities {
+                drop: Some(vec!["ALL".to_owned()]),
+                add: None,
+            }),
+            ..SecurityContext::default()
+        }),
+        volume_mounts: Some(vec![volume_mount("data", DATA_DIR)]),
+        resources: convert(&cluster.spec.resources),
+        ..Container::default()
+    }
+}
+
+fn environment(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Vec<EnvVar> {
+    let mut variables = vec![EnvVar {
+        name: "POD_NAME".to_owned(),
+        value: None,
+        value_from: Some(EnvVarSource {
+            field_ref: Some(ObjectFieldSelector {
+                field_path: "metadata.name".to_owned(),
+                api_version: None,
+            }),
+            ..EnvVarSource::default()
+        }),
+    }];
+    let host = format!(
+        "$(POD_NAME).{}.{}.svc:{PEER_PORT}",
+        names.peers_service(),
+        names.namespace
+    );
+    let fixed = [
+        ("CONFMAN_ADVERTISE", host.as_str()),
+        (CLUSTER_ID, cluster_id),
+        ("CONFMAN_DATA_DIR", DATA_DIR),
+        ("CONFMAN_TLS_DIR", "/etc/confman/tls"),
+        ("CONFMAN_WEBHOOK_SECRETS_DIR", "/etc/confman/webhooks"),
+        ("CONFMAN_TLS_NAME", "$(POD_NAME)"),
+        ("CONFMAN_API_KEYS_DIR", "/etc/confman/api-keys"),
+        ("CONFMAN_BOOTSTRAP_TOKEN_FILE", "/etc/confman/bootstrap/token"),
+        ("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", "/etc/confman/service-accounts"),
+    ];
+    variables.extend(fixed.map(|(name, value)| variable(name, &value)));
+    variables.extend(settings::environment(&cluster.spec));
+    variables
+}
+
+/// The volumes that every node has.
+fn config_volumes(cluster: &ConfmanCluster, names: &Names) -> [Volume; 5] {
+    let auth = cluster.spec.auth.as_ref();
+    let keys = auth.and_then(|auth| auth.api_keys_secret_ref.as_ref());
     // A Secret that comes later is mounted later: nodes read the folder again when it changes. Never an emptyDir: `kubectl drain`
     // refuses to evict a pod that has one.
     let api_keys = keys.map_or_else(|| names.api_keys_secret(), |keys| keys.name.clone());
-    let mut pod = json!({
-        "serviceAccountName": names.cluster,
-        "automountServiceAccountToken": false,
-        "enableServiceLinks": false,
-        "terminationGracePeriodSeconds": TERMINATION_GRACE_S,
-        "securityContext": {
-            "runAsNonRoot": true,
-            "fsGroupChangePolicy": "OnRootMismatch",
-            "seccompProfile": {"type": "RuntimeDefault"},
+    [
+        secret_volume("tls", required(&names.nodes_secret())),
+        secret_volume("webhooks", optional(&names.webhooks_secret())),
+        secret_volume("api-keys", optional(&api_keys)),
+        secret_volume("bootstrap", optional(&names.bootstrap_secret())),
+        Volume {
+            name: "service-accounts".to_owned(),
+            config_map: Some(ConfigMapVolumeSource {
+                name: names.service_accounts(),
+                optional: Some(true),
+                ..ConfigMapVolumeSource::default()
+            }),
+            ..Volume::default()
         },
-        "containers": [container(cluster, names, cluster_id)],
-        "volumes": [
-            {"name": "tls", "secret": {"secretName": names.nodes_secret()}},
-            {"name": "webhooks", "secret": {"secretName": names.webhooks_secret(), "optional": true}},
-            {"name": "api-keys", "secret": {"secretName": api_keys, "optional": true}},
-            {"name": "bootstrap", "secret": {"secretName": names.bootstrap_secret(), "optional": true}},
-            {"name": "service-accounts", "configMap": {"name": names.service_accounts(), "optional": true}},
-        ],
-    });
-    if !cluster.spec.image_pull_secrets.is_empty() {
-        pod["imagePullSecrets"] = json!(cluster.spec.image_pull_secrets);
-    }
-    if let (Some(pod), Value::Object(placement)) = (pod.as_object_mut(), settings::placement(cluster, &selector(names)))
-    {
-        pod.extend(placement);
-    }
-    pod
+    ]
 }
 
-fn container(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Value {
-    let host = format!("$(POD_NAME).{}.{}.svc:8445", names.peers_service(), names.namespace);
-    let mut container = json!({
-        "name": "node",
-        "image": cluster.spec.image,
-        "args": ["run"],
-        "env": [
-            {"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
-            {"name": "CONFMAN_ADVERTISE", "value": host},
-            {"name": CLUSTER_ID, "value": cluster_id},
-            {"name": "CONFMAN_DATA_DIR", "value": "/var/lib/confman"},
-            {"name": "CONFMAN_TLS_DIR", "value": "/etc/confman/tls"},
-            {"name": "CONFMAN_WEBHOOK_SECRETS_DIR", "value": "/etc/confman/webhooks"},
-            {"name": "CONFMAN_TLS_NAME", "value": "$(POD_NAME)"},
-            {"name": "CONFMAN_API_KEYS_DIR", "value": "/etc/confman/api-keys"},
-            {"name": "CONFMAN_BOOTSTRAP_TOKEN_FILE", "value": "/etc/confman/bootstrap/token"},
-            {"name": "CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", "value": "/etc/confman/service-accounts"},
-        ],
-        "ports": [
-            {"name": "http", "containerPort": 8080},
-            {"name": "internal", "containerPort": 8444},
-            {"name": "peers", "containerPort": 8445},
-            {"name": "metrics", "containerPort": 9090},
-        ],
-        // Opening a large volume takes long; a node that has opened it answers at once.
-        "startupProbe": {"httpGet": {"path": "/health", "port": "http"}, "periodSeconds": 1, "failureThreshold": 300},
-        "livenessProbe": {"httpGet": {"path": "/health", "port": "http"}, "periodSeconds": 10, "timeoutSeconds": 5},
-        "readinessProbe": {"httpGet": {"path": "/health/ready", "port": "http"}, "periodSeconds": 2, "timeoutSeconds": 2},
-        "lifecycle": {"preStop": {"sleep": {"seconds": LINGER_S}}},
-        "securityContext": {
-            "allowPrivilegeEscalation": false,
-            "readOnlyRootFilesystem": true,
-            "capabilities": {"drop": ["ALL"]},
-        },
-        "volumeMounts": [
-            {"name": "data", "mountPath": "/var/lib/confman"},
-            {"name": "tls", "mountPath": "/etc/confman/tls", "readOnly": true},
-            {"name": "webhooks", "mountPath": "/etc/confman/webhooks", "readOnly": true},
-            {"name": "api-keys", "mountPath": "/etc/confman/api-keys", "readOnly": true},
-            {"name": "bootstrap", "mountPath": "/etc/confman/bootstrap", "readOnly": true},
-            {"name": "service-accounts", "mountPath": "/etc/confman/service-accounts", "readOnly": true},
-        ],
+/// The certificate that clients see.
+fn tls_volume(cluster: &ConfmanCluster, names: &Names) -> Option<Volume> {
+    let tls = cluster.spec.tls.as_ref()?;
+    let [certificate, key] = match tls.mode {
+        TlsMode::Managed => CLIENTS,
+        TlsMode::Secret | TlsMode::CertManager => [CERTIFICATE, KEY],
+    };
+    let items = [(certificate, CERTIFICATE), (key, KEY)].map(|(key, path)| KeyToPath {
+        key: key.to_owned(),
+        path: path.to_owned(),
+        mode: None,
     });
-    if let Some(variables) = container["env"].as_array_mut() {
-        variables.extend(settings::environment(&cluster.spec));
-    }
-    if let Some(resources) = &cluster.spec.resources {
-        container["resources"] = json!(resources);
-    }
-    container
+    let source = SecretVolumeSource {
+        items: Some(items.into()),
+        ..required(&tls::secret_name(tls, names))
+    };
+    Some(secret_volume("http-tls", source))
 }
 
-/// Adds to `pod`, whose only container runs the node, what the spec says of backups.
-pub(crate) fn add_backups(pod: &mut Value, cluster: &ConfmanCluster, names: &Names) {
-    let node = pod["containers"][0].clone();
-    if let Some(Backup {
-        destination,
-        interval_seconds,
-        keep,
-    }) = &cluster.spec.backup
-    {
-        let variables = [
-            variable("CONFMAN_BACKUP_URL", &destination.url),
-            variable("CONFMAN_BACKUP_INTERVAL_SECONDS", interval_seconds),
-            variable("CONFMAN_BACKUP_KEEP", keep),
-        ];
-        extend(&mut pod["containers"][0], "env", variables);
-        mount(pod, "containers", destination, "backups");
-    }
+/// Adds what the spec says of backups and of a restore.
+fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster, names: &Names) {
     // Once the cluster exists there is nothing to restore, and its pods must start without the backup.
     let exists = cluster
         .status
         .as_ref()
         .is_some_and(|status| status.cluster_id.is_some());
-    if let Some(restore) = cluster.spec.restore_from.as_ref().filter(|_| !exists) {
-        pod["initContainers"] = json!([restoring(&node, restore, names)]);
+    let restore = cluster.spec.restore_from.as_ref().filter(|_| !exists);
+    // Copied before the node gets the settings of its own backups.
+    let restore = restore.map(|restore| (&restore.source, restore_container(node, restore, names)));
+    let backup = cluster.spec.backup.as_ref();
+    if let Some(backup) = backup {
+        node.env.get_or_insert_default().extend([
+            variable("CONFMAN_BACKUP_URL", &backup.destination.url),
+            variable("CONFMAN_BACKUP_INTERVAL_SECONDS", &backup.interval_seconds),
+            variable("CONFMAN_BACKUP_KEEP", &backup.keep),
+        ]);
+        mount_backups(pod, node, &backup.destination, "backups");
+    }
+    if let Some((source, mut container)) = restore {
         // A pod with two volumes of one claim never starts with some drivers.
-        let destination = cluster.spec.backup.as_ref().map(|backup| &backup.destination);
-        let is_shared = destination.is_some_and(|place| place.claim_name == restore.source.claim_name);
+        let is_shared = backup.is_some_and(|backup| backup.destination.claim_name == source.claim_name);
         let volume = if is_shared { "backups" } else { "restored-backups" };
-        mount(pod, "initContainers", &restore.source, volume);
+        mount_backups(pod, &mut container, source, volume);
+        push(&mut pod.init_containers, container);
     }
 }
 
 /// Makes the volume of the first node, once: every pod has it, and it does nothing in the others, nor later.
-fn restoring(node: &Value, restore: &RestoreFrom, names: &Names) -> Value {
-    let RestoreFrom {
-        source,
-        cluster_id,
-        name,
-        at_index,
-    } = restore;
-    let mut arguments = vec!["restore".to_owned(), "--once-at".to_owned()];
-    arguments.push(format!("{}:{}", names.host(0), crate::node_client::courier::PEER_PORT));
-    let optional = [
-        ("--from-cluster-id", cluster_id.clone()),
-        ("--backup", name.clone()),
-        ("--at-index", at_index.map(|index| index.to_string())),
-    ];
-    for (option, value) in optional {
+fn restore_container(node: &Container, restore: &RestoreFrom, names: &Names) -> Container {
+    let mut arguments = vec!["restore".to_owned()];
+    for (option, value) in [
+        ("--once-at", Some(format!("{}:{PEER_PORT}", names.host(0)))),
+        ("--from-cluster-id", restore.cluster_id.clone()),
+        ("--backup", restore.name.clone()),
+        ("--at-index", restore.at_index.map(|index| index.to_string())),
+    ] {
         arguments.extend(value.into_iter().flat_map(|value| [option.to_owned(), value]));
     }
-    let mut container = before(node, "restore", &arguments);
-    let variables = [
-        variable("CONFMAN_BACKUP_URL", &source.url),
+    let mut container = init_container(node, "restore", arguments);
+    container.env.get_or_insert_default().extend([
+        variable("CONFMAN_BACKUP_URL", &restore.source.url),
         // Beside the token: those who sign where the backup is from may not sign here.
         variable("CONFMAN_STAMP_KEYS", &format!("/etc/confman/bootstrap/{STAMP_KEYS}")),
-    ];
-    extend(&mut container, "env", variables);
+    ]);
     container
 }
 
 /// A container that works on the volume before `node` does, with all that the node has: a quota refuses a pod in which one of them
 /// says nothing of its resources.
-pub(crate) fn before(node: &Value, name: &str, arguments: &[String]) -> Value {
-    let mut container = json!({"name": name, "args": arguments});
-    for field in ["image", "env", "resources", "securityContext", "volumeMounts"] {
-        if let Some(value) = node.get(field) {
-            container[field] = value.clone();
-        }
-    }
-    container
-}
-
-pub(crate) fn extend(object: &mut Value, list: &str, more: impl IntoIterator<Item = Value>) {
-    match object[list].as_array_mut() {
-        Some(list) => list.extend(more),
-        None => object[list] = more.into_iter().collect(),
+fn init_container(node: &Container, name: &str, arguments: Vec<String>) -> Container {
+    Container {
+        name: name.to_owned(),
+        args: Some(arguments),
+        image: node.image.clone(),
+        env: node.env.clone(),
+        resources: node.resources.clone(),
+        security_context: node.security_context.clone(),
+        volume_mounts: node.volume_mounts.clone(),
+        ..Container::default()
     }
 }
 
-/// Gives the first of `containers` the credentials of `place`, or its volume, as `volume`.
-fn mount(pod: &mut Value, containers: &str, place: &BackupPlace, volume: &str) {
-    let container = &mut pod[containers][0];
+/// Gives `container` the credentials of `place`, or its claim as the volume `name`.
+fn mount_backups(pod: &mut PodSpec, container: &mut Container, place: &BackupPlace, name: &str) {
     if let Some(secret) = &place.credentials_secret_ref {
-        container["envFrom"] = json!([{"secretRef": {"name": secret.name}}]);
+        container.env_from = Some(vec![EnvFromSource {
+            secret_ref: Some(SecretEnvSource {
+                name: secret.name.clone(),
+                optional: None,
+            }),
+            ..EnvFromSource::default()
+        }]);
     }
     if let Some(claim) = &place.claim_name {
-        let folder = place.url.trim_start_matches("file://");
-        extend(
-            container,
-            "volumeMounts",
-            [json!({"name": volume, "mountPath": folder})],
-        );
-        let claim = json!({"name": volume, "persistentVolumeClaim": {"claimName": claim}});
-        if !pod["volumes"]
-            .as_array()
-            .is_some_and(|volumes| volumes.contains(&claim))
-        {
-            extend(pod, "volumes", [claim]);
+        let directory = place.url.trim_start_matches("file://");
+        push(&mut container.volume_mounts, volume_mount(name, directory));
+        let volume = Volume {
+            name: name.to_owned(),
+            persistent_volume_claim: Some(PersistentVolumeClaimVolumeSource {
+                claim_name: claim.clone(),
+                read_only: None,
+            }),
+            ..Volume::default()
+        };
+        let volumes = pod.volumes.get_or_insert_default();
+        if !volumes.contains(&volume) {
+            volumes.push(volume);
         }
     }
 }
 
-/// Gives the nodes their sealing keys; like API keys they may come later.
-pub(crate) fn mount_sealing_keys(pod: &mut Value, cluster: &ConfmanCluster) {
-    let Some(secret) = &cluster.spec.encryption_key_secret_ref else {
-        return;
+/// Mounts `volume` read-only under its name, and returns the directory.
+fn mount_config(pod: &mut PodSpec, node: &mut Container, volume: Volume) -> String {
+    let directory = format!("/etc/confman/{}", volume.name);
+    let mount = VolumeMount {
+        read_only: Some(true),
+        ..volume_mount(&volume.name, &directory)
     };
-    let volume = json!({"name": "sealing", "secret": {"secretName": secret.name, "optional": true}});
-    extend(pod, "volumes", [volume]);
-    let node = &mut pod["containers"][0];
-    let mount = json!({"name": "sealing", "mountPath": SEALING_FOLDER, "readOnly": true});
-    extend(node, "volumeMounts", [mount]);
-    let file = format!("{SEALING_FOLDER}/{SEALING_KEYS}");
-    extend(node, "env", [variable("CONFMAN_SEALING_KEYS", &file)]);
+    push(&mut node.volume_mounts, mount);
+    push(&mut pod.volumes, volume);
+    directory
 }
 
-/// Lets the node in `pod` serve clients with TLS, and the probes know it.
-pub(crate) fn add_tls(pod: &mut Value, cluster: &ConfmanCluster, names: &Names) {
-    let Some(tls) = &cluster.spec.tls else {
-        return;
-    };
-    let (certificate, key) = match tls.mode {
-        TlsMode::Managed => (CLIENTS[0], CLIENTS[1]),
-        TlsMode::Secret | TlsMode::CertManager => (CERTIFICATE, KEY),
-    };
-    let items = json!([{"key": certificate, "path": CERTIFICATE}, {"key": key, "path": KEY}]);
-    let volume = json!({"name": "http-tls", "secret": {"secretName": secret_name(tls, names), "items": items}});
-    extend(pod, "volumes", [volume]);
-    let node = &mut pod["containers"][0];
-    let mount = json!({"name": "http-tls", "mountPath": TLS_DIR, "readOnly": true});
-    extend(node, "volumeMounts", [mount]);
-    extend(node, "env", [variable("CONFMAN_HTTP_TLS_DIR", &TLS_DIR)]);
-    for probe in ["startupProbe", "livenessProbe", "readinessProbe"] {
-        node[probe]["httpGet"]["scheme"] = json!("HTTPS");
+fn volume_mount(name: &str, directory: &str) -> VolumeMount {
+    VolumeMount {
+        name: name.to_owned(),
+        mount_path: directory.to_owned(),
+        ..VolumeMount::default()
     }
 }
 
-/// Lets the pod with the volume, which peers reach at `address`, recover it before its node starts. Every pod has this for good: in
-/// the others it moves away what they have of the lost cluster, also where a machine comes back with it much later.
-pub(crate) fn add_recovery(pod: &mut Value, recovery: &Recovery, address: &str) {
-    let arguments = ["recover", "--lost-cluster-id", &recovery.lost, "--once-at", address].map(str::to_owned);
-    let container = before(&pod["containers"][0], "recover", &arguments);
-    extend(pod, "initContainers", [container]);
+fn secret_volume(name: &str, source: SecretVolumeSource) -> Volume {
+    Volume {
+        name: name.to_owned(),
+        secret: Some(source),
+        ..Volume::default()
+    }
+}
+
+fn required(secret: &str) -> SecretVolumeSource {
+    SecretVolumeSource {
+        secret_name: Some(secret.to_owned()),
+        ..SecretVolumeSource::default()
+    }
+}
+
+fn optional(secret: &str) -> SecretVolumeSource {
+    SecretVolumeSource {
+        optional: Some(true),
+        ..required(secret)
+    }
+}
+
+fn push<T>(list: &mut Option<Vec<T>>, item: T) {
+    list.get_or_insert_default().push(item);
 }
 
 /// Id of the cluster that the node in such a pod is of.
@@ -286,6 +361,8 @@ pub(crate) fn cluster_of(pod: &PodSpec) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -293,8 +370,11 @@ mod tests {
         let place = json!({"url": "file:///backups", "claimName": "shared"});
         let spec = json!({"image": "node", "rootAdmins": ["user:ada"], "backup": {"destination": place}, "restoreFrom": {"source": place}});
         let cluster = ConfmanCluster::new("demo", serde_json::from_value(spec).expect("a spec"));
-        let mut pod = json!({"containers": [{}]});
-        add_backups(&mut pod, &cluster, &Names::of(&cluster));
+        let mut pod = PodSpec::default();
+        let mut node = Container::default();
+        add_backups(&mut pod, &mut node, &cluster, &Names::of(&cluster));
+        pod.containers.push(node);
+        let pod = json!(pod);
         assert_eq!(
             pod["volumes"],
             json!([{"name": "backups", "persistentVolumeClaim": {"claimName": "shared"}}])

@@ -1,34 +1,50 @@
 //! The headless Service of the pods, and the Service for clients.
 
 use confman_crds::ConfmanCluster;
-use serde_json::{Value, json};
+use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::metadata::selector;
+use super::metadata::{named, selector_labels};
+use super::pod::{HTTP, PORTS, Port};
 use super::tls;
 use crate::names::Names;
 
 /// Names of pods that are not ready resolve too: they must find each other to become so.
-pub(crate) fn peers_service(names: &Names) -> Value {
-    json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": names.peers_service()}, "spec": {
-        "clusterIP": "None",
-        "publishNotReadyAddresses": true,
-        "selector": selector(names),
-        "ports": [
-            {"name": "http", "port": 8080, "targetPort": "http"},
-            {"name": "internal", "port": 8444, "targetPort": "internal"},
-            {"name": "peers", "port": 8445, "targetPort": "peers"},
-            {"name": "metrics", "port": 9090, "targetPort": "metrics"},
-        ],
-    }})
+pub(super) fn peers_service(names: &Names) -> Service {
+    Service {
+        metadata: named(&names.peers_service()),
+        spec: Some(ServiceSpec {
+            cluster_ip: Some("None".to_owned()),
+            publish_not_ready_addresses: Some(true),
+            selector: Some(selector_labels(names)),
+            ports: Some(PORTS.map(port).into()),
+            ..ServiceSpec::default()
+        }),
+        status: None,
+    }
 }
 
-pub(crate) fn client_service(cluster: &ConfmanCluster, names: &Names) -> Value {
-    let mut port = json!({"name": "http", "port": 8080, "targetPort": "http"});
-    if cluster.spec.tls.is_some() {
-        port["appProtocol"] = json!(tls::scheme(cluster));
+pub(super) fn client_service(cluster: &ConfmanCluster, names: &Names) -> Service {
+    let port = ServicePort {
+        app_protocol: cluster.spec.tls.is_some().then(|| tls::scheme(cluster).to_owned()),
+        ..port(HTTP)
+    };
+    Service {
+        metadata: named(&names.cluster),
+        spec: Some(ServiceSpec {
+            selector: Some(selector_labels(names)),
+            ports: Some(vec![port]),
+            ..ServiceSpec::default()
+        }),
+        status: None,
     }
-    json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": names.cluster}, "spec": {
-        "selector": selector(names),
-        "ports": [port],
-    }})
+}
+
+fn port((name, port): Port) -> ServicePort {
+    ServicePort {
+        name: Some(name.to_owned()),
+        port: port.into(),
+        target_port: Some(IntOrString::String(name.to_owned())),
+        ..ServicePort::default()
+    }
 }

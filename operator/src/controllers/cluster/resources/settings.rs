@@ -6,8 +6,14 @@
 
 use confman_api::digest::Digest;
 use confman_crds::{ConfmanCluster, ConfmanClusterSpec, Placement, Tracing};
+use k8s_openapi::api::core::v1::{
+    Affinity, EnvVar, EnvVarSource, PodAffinityTerm, PodAntiAffinity, PodSpec, SecretKeySelector,
+    TopologySpreadConstraint, WeightedPodAffinityTerm,
+};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use serde_json::{Value, json};
 
+use super::convert::convert;
 use crate::hex;
 
 /// Annotation of a pod: digest of the settings that it was made with.
@@ -41,11 +47,13 @@ pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     };
     leave_out(settings.get_mut("tls"), &OUTSIDE_OF_TLS);
     leave_out(Some(&mut settings), &OUTSIDE);
+    // The key order must not depend on the features of serde_json.
+    settings.sort_all_objects();
     hex::encode(Digest::of(settings.to_string().as_bytes()).as_bytes())[..16].to_owned()
 }
 
 /// Variables of the node's program that the spec sets; each unset one has the program's own default.
-pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<Value> {
+pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
     let raft = spec.raft.unwrap_or_default();
     let limits = spec.limits.unwrap_or_default();
     let observability = spec.observability.clone().unwrap_or_default();
@@ -73,7 +81,7 @@ pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<Value> {
 }
 
 /// The standard variables of OpenTelemetry.
-fn tracing(tracing: &Tracing) -> Vec<Value> {
+fn tracing(tracing: &Tracing) -> Vec<EnvVar> {
     let Tracing {
         endpoint,
         sampling_rate_per_million,
@@ -84,15 +92,23 @@ fn tracing(tracing: &Tracing) -> Vec<Value> {
         variables.push(variable("OTEL_TRACES_SAMPLER", &"parentbased_traceidratio"));
         variables.push(variable("OTEL_TRACES_SAMPLER_ARG", &(f64::from(*rate) / 1e6)));
     }
-    variables.extend(headers_secret_ref.iter().map(|secret| {
-        json!({"name": "OTEL_EXPORTER_OTLP_HEADERS",
-            "valueFrom": {"secretKeyRef": {"name": secret.name, "key": "headers"}}})
+    variables.extend(headers_secret_ref.iter().map(|secret| EnvVar {
+        name: "OTEL_EXPORTER_OTLP_HEADERS".to_owned(),
+        value: None,
+        value_from: Some(EnvVarSource {
+            secret_key_ref: Some(SecretKeySelector {
+                name: secret.name.clone(),
+                key: "headers".to_owned(),
+                optional: None,
+            }),
+            ..EnvVarSource::default()
+        }),
     }));
     variables
 }
 
 /// Fields of the pod that say where it may run; `selector` finds the pods of the cluster.
-pub(crate) fn placement(cluster: &ConfmanCluster, selector: &Value) -> Value {
+pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> PodSpec {
     let Placement {
         node_selector,
         tolerations,
@@ -100,41 +116,53 @@ pub(crate) fn placement(cluster: &ConfmanCluster, selector: &Value) -> Value {
         topology_spread_constraints,
         priority_class_name,
     } = cluster.spec.placement.clone().unwrap_or_default();
-    let selector = json!({"matchLabels": selector});
-    let mut spread: Vec<_> = topology_spread_constraints
-        .iter()
-        .map(|constraint| json!(constraint))
-        .collect();
+    let mut spread: Vec<TopologySpreadConstraint> = convert(&topology_spread_constraints);
+    let mut affinity: Option<Affinity> = convert(&affinity);
     if spread.is_empty() {
-        let evenly = |key: &str| json!({"topologyKey": key, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"});
-        spread = [HOST, "topology.kubernetes.io/zone"].map(evenly).into();
+        spread.extend(
+            [HOST, "topology.kubernetes.io/zone"].map(|key| TopologySpreadConstraint {
+                topology_key: key.to_owned(),
+                max_skew: 1,
+                when_unsatisfiable: "ScheduleAnyway".to_owned(),
+                ..TopologySpreadConstraint::default()
+            }),
+        );
+        // Of a machine that lacks one of the keys above the scheduler counts neither, and many have no zone.
+        let apart = WeightedPodAffinityTerm {
+            weight: 100,
+            pod_affinity_term: PodAffinityTerm {
+                topology_key: HOST.to_owned(),
+                label_selector: Some(selector.clone()),
+                ..PodAffinityTerm::default()
+            },
+        };
+        affinity
+            .get_or_insert_default()
+            .pod_anti_affinity
+            .get_or_insert(PodAntiAffinity {
+                preferred_during_scheduling_ignored_during_execution: Some(vec![apart]),
+                required_during_scheduling_ignored_during_execution: None,
+            });
     }
     for constraint in &mut spread {
-        constraint["labelSelector"] = selector.clone();
+        constraint.label_selector = Some(selector.clone());
     }
-    let mut fields = json!({"topologySpreadConstraints": spread});
-    if !node_selector.is_empty() {
-        fields["nodeSelector"] = json!(node_selector);
+    PodSpec {
+        topology_spread_constraints: Some(spread),
+        node_selector: (!node_selector.is_empty()).then_some(node_selector),
+        tolerations: (!tolerations.is_empty()).then(|| convert(&tolerations)),
+        affinity,
+        priority_class_name,
+        ..PodSpec::default()
     }
-    if !tolerations.is_empty() {
-        fields["tolerations"] = json!(tolerations);
-    }
-    if let Some(affinity) = affinity {
-        fields["affinity"] = json!(affinity);
-    }
-    // Of a machine that lacks one of the keys above the scheduler counts neither, and many have no zone.
-    if topology_spread_constraints.is_empty() && fields.pointer("/affinity/podAntiAffinity").is_none() {
-        let apart = json!({"weight": 100, "podAffinityTerm": {"topologyKey": HOST, "labelSelector": selector}});
-        fields["affinity"]["podAntiAffinity"] = json!({"preferredDuringSchedulingIgnoredDuringExecution": [apart]});
-    }
-    if let Some(name) = priority_class_name {
-        fields["priorityClassName"] = json!(name);
-    }
-    fields
 }
 
-pub(crate) fn variable(name: &str, value: &dyn ToString) -> Value {
-    json!({"name": name, "value": value.to_string()})
+pub(crate) fn variable(name: &str, value: &dyn ToString) -> EnvVar {
+    EnvVar {
+        name: name.to_owned(),
+        value: Some(value.to_string()),
+        value_from: None,
+    }
 }
 
 #[cfg(test)]
@@ -185,7 +213,7 @@ mod tests {
 
     #[test]
     fn nodes_get_the_settings_that_are_given_and_no_others() {
-        assert_eq!(environment(&spec(json!({}))), [] as [Value; 0]);
+        assert_eq!(environment(&spec(json!({}))), []);
         let given = json!({"raft": {"keepLogEntries": 5, "heartbeatMilliseconds": 300, "electionTimeoutMilliseconds": 900},
             "observability": {"log": "debug", "tracing": {"endpoint": "https://collector:4317",
                 "samplingRatePerMillion": 2500, "headersSecretRef": {"name": "collector"}}},
@@ -202,14 +230,14 @@ mod tests {
             json!({"name": "OTEL_EXPORTER_OTLP_HEADERS",
                 "valueFrom": {"secretKeyRef": {"name": "collector", "key": "headers"}}}),
         ];
-        assert_eq!(environment(&spec(given)), wanted);
+        assert_eq!(json!(environment(&spec(given))), json!(wanted));
     }
 
     #[test]
     fn pods_avoid_each_other_s_machines_unless_the_spec_says_how_to_spread_them() {
         let avoid = |said: Value| {
             let cluster = ConfmanCluster::new("demo", spec(json!({"placement": said})));
-            placement(&cluster, &json!({"app": "demo"}))["affinity"]["podAntiAffinity"]
+            json!(placement(&cluster, &LabelSelector::default()))["affinity"]["podAntiAffinity"]
                 .to_string()
                 .contains(HOST)
         };

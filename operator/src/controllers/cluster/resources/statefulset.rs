@@ -1,10 +1,18 @@
 //! The StatefulSet.
 
 use confman_crds::{ConfmanCluster, Storage};
-use k8s_openapi::api::apps::v1::StatefulSet;
-use serde_json::{Value, json};
+use k8s_openapi::api::apps::v1::{
+    StatefulSet, StatefulSetPersistentVolumeClaimRetentionPolicy, StatefulSetSpec, StatefulSetUpdateStrategy,
+};
+use k8s_openapi::api::core::v1::{
+    PersistentVolumeClaim, PersistentVolumeClaimSpec, PodTemplateSpec, VolumeResourceRequirements,
+};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use kube::api::{DynamicObject, ObjectMeta};
+use serde_json::Value;
 
-use super::metadata::{annotations, labels, selector};
+use super::convert::convert;
+use super::metadata::{annotations, labels, named, selector};
 use super::pod::pod;
 use super::settings::{self, SETTINGS};
 use crate::controllers::cluster::model::Surroundings;
@@ -13,35 +21,58 @@ use crate::names::Names;
 /// Name of a volume's size among its resources.
 pub(crate) const STORAGE: &str = "storage";
 
-pub(crate) fn stateful_set(cluster: &ConfmanCluster, names: &Names, surroundings: &Surroundings<'_>) -> Value {
-    let Storage {
-        size,
-        storage_class_name,
-    } = surroundings.storage;
-    let mut claim = json!({
-        "accessModes": ["ReadWriteOnce"],
-        "resources": {"requests": {"storage": size}},
-    });
-    if let Some(class) = storage_class_name {
-        claim["storageClassName"] = json!(class);
-    }
-    let deletion = cluster.spec.volumes.unwrap_or_default().deletion_policy;
-    json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": names.cluster}, "spec": {
-        "serviceName": names.peers_service(),
-        "replicas": surroundings.pods,
-        "podManagementPolicy": "Parallel",
-        "updateStrategy": {"type": "OnDelete"},
-        "persistentVolumeClaimRetentionPolicy": {"whenDeleted": deletion, "whenScaled": deletion},
-        "selector": {"matchLabels": selector(names)},
-        "template": {
-            "metadata": {
-                "labels": labels(cluster, names),
-                "annotations": annotations(cluster, json!({SETTINGS: settings::digest(&cluster.spec)})),
+pub(super) fn stateful_set(cluster: &ConfmanCluster, names: &Names, surroundings: &Surroundings<'_>) -> DynamicObject {
+    let deletion: String = convert(&cluster.spec.volumes.unwrap_or_default().deletion_policy);
+    let settings = [(SETTINGS.to_owned(), settings::digest(&cluster.spec))];
+    let mut set: DynamicObject = convert(&StatefulSet {
+        metadata: named(&names.cluster),
+        spec: Some(StatefulSetSpec {
+            service_name: Some(names.peers_service()),
+            replicas: Some(surroundings.pods),
+            pod_management_policy: Some("Parallel".to_owned()),
+            update_strategy: Some(StatefulSetUpdateStrategy {
+                type_: Some("OnDelete".to_owned()),
+                rolling_update: None,
+            }),
+            persistent_volume_claim_retention_policy: Some(StatefulSetPersistentVolumeClaimRetentionPolicy {
+                when_deleted: Some(deletion.clone()),
+                when_scaled: Some(deletion),
+            }),
+            selector: selector(names),
+            template: PodTemplateSpec {
+                metadata: Some(ObjectMeta {
+                    labels: Some(labels(cluster, names)),
+                    annotations: Some(annotations(cluster, settings.into())),
+                    ..ObjectMeta::default()
+                }),
+                spec: Some(pod(cluster, names, surroundings)),
             },
-            "spec": pod(cluster, names, surroundings),
-        },
-        "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
-    }})
+            volume_claim_templates: Some(vec![claim(surroundings.storage)]),
+            ..StatefulSetSpec::default()
+        }),
+        status: None,
+    });
+    // k8s-openapi adds these two; the template is immutable, so it is applied exactly as it was created.
+    if let Some(Value::Object(claim)) = set.data.pointer_mut("/spec/volumeClaimTemplates/0") {
+        claim.retain(|field, _| field != "apiVersion" && field != "kind");
+    }
+    set
+}
+
+fn claim(storage: &Storage) -> PersistentVolumeClaim {
+    PersistentVolumeClaim {
+        metadata: named("data"),
+        spec: Some(PersistentVolumeClaimSpec {
+            access_modes: Some(vec!["ReadWriteOnce".to_owned()]),
+            resources: Some(VolumeResourceRequirements {
+                requests: Some([(STORAGE.to_owned(), Quantity(storage.size.clone()))].into()),
+                limits: None,
+            }),
+            storage_class_name: storage.storage_class_name.clone(),
+            ..PersistentVolumeClaimSpec::default()
+        }),
+        status: None,
+    }
 }
 
 /// What the claims of new pods ask for.

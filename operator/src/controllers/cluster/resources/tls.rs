@@ -1,9 +1,11 @@
 //! TLS on the port for clients: whose certificate the pods get, and the CA that clients need to know.
 
-use confman_crds::{ConfmanCluster, IssuerRef, Tls, TlsMode};
-use kube::api::DynamicObject;
-use serde_json::{Value, json};
+use confman_crds::{ConfmanCluster, Tls, TlsMode};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::{DynamicObject, TypeMeta};
+use serde_json::json;
 
+use super::metadata::named;
 use crate::controllers::cluster::model::Shown;
 use crate::names::Names;
 use crate::node_client::courier::CA;
@@ -47,29 +49,31 @@ pub(crate) fn managed_hosts(cluster: &ConfmanCluster) -> Vec<String> {
     })
 }
 
-/// What cert-manager is asked for, and the CA for clients, which is `ca`.
-pub(crate) fn objects(cluster: &ConfmanCluster, names: &Names, ca: Option<&str>) -> Vec<Value> {
-    let Some(tls) = &cluster.spec.tls else {
-        return Vec::new();
-    };
-    let entries: serde_json::Map<_, _> = ca.map(|ca| (CA.to_owned(), json!(ca))).into_iter().collect();
-    let authorities =
-        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": names.server_ca()}, "data": entries});
-    let issued = tls.issuer_ref.as_ref().map(|IssuerRef { name, kind, group }| {
-        let mut issuer = json!({ "name": name });
-        for (field, value) in [("kind", kind), ("group", group)] {
-            if let Some(value) = value {
-                issuer[field] = json!(value);
-            }
-        }
-        json!({"apiVersion": CERT_MANAGER, "kind": CERTIFICATE_KIND, "metadata": {"name": names.http_secret()}, "spec": {
+/// The `ConfigMap` with the CA for clients, which is `ca`.
+pub(super) fn server_ca(cluster: &ConfmanCluster, names: &Names, ca: Option<&str>) -> Option<ConfigMap> {
+    cluster.spec.tls.is_some().then(|| ConfigMap {
+        metadata: named(&names.server_ca()),
+        data: Some(ca.map(|ca| (CA.to_owned(), ca.to_owned())).into_iter().collect()),
+        ..ConfigMap::default()
+    })
+}
+
+/// The cert-manager `Certificate`, for which k8s-openapi has no type.
+pub(super) fn certificate(cluster: &ConfmanCluster, names: &Names) -> Option<DynamicObject> {
+    let tls = cluster.spec.tls.as_ref()?;
+    Some(DynamicObject {
+        types: Some(TypeMeta {
+            api_version: CERT_MANAGER.to_owned(),
+            kind: CERTIFICATE_KIND.to_owned(),
+        }),
+        metadata: named(&names.http_secret()),
+        data: json!({"spec": {
             "secretName": names.http_secret(),
             "dnsNames": hosts(tls, names),
-            "issuerRef": issuer,
+            "issuerRef": tls.issuer_ref.as_ref()?,
             "usages": ["server auth", "digital signature", "key encipherment"],
-        }})
-    });
-    issued.into_iter().chain([authorities]).collect()
+        }}),
+    })
 }
 
 /// Scheme of the URLs that clients use.

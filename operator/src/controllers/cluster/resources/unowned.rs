@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
+use super::metadata::Labels;
 use crate::controllers::cluster::model::Tracked;
 
 /// The label.
@@ -14,10 +15,8 @@ const INSTANCE: &str = "app.kubernetes.io/instance";
 const SYNC_OPTIONS: &str = "argocd.argoproj.io/sync-options";
 
 /// Those of `all` labels of a cluster that its Secrets have.
-pub(crate) fn labels(mut all: Value) -> Value {
-    if let Value::Object(all) = &mut all {
-        all.remove(INSTANCE);
-    }
+pub(crate) fn labels(mut all: Labels) -> Labels {
+    all.remove(INSTANCE);
     all
 }
 

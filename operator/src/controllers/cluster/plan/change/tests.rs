@@ -4,7 +4,7 @@ use confman_api::ids::ClusterId;
 use confman_api::internal::{BackupStatus, MemberRole, MemberStatus, NodeStatus};
 use confman_crds::{ConfmanClusterStatus, Storage};
 use k8s_openapi::api::core::v1::Secret;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::*;
 use crate::controllers::cluster::members::{is_available, pods};
@@ -390,7 +390,7 @@ fn a_majority_of_the_members_must_follow_one_leader() {
 fn a_secret_has_no_label_that_it_could_be_pruned_by_and_loses_that_of_an_earlier_operator() {
     let observed = cluster(3, 3);
     let all = metadata::labels(&observed.cluster, &Names::of(&observed.cluster));
-    let secret = |labels: &Value| -> Option<Secret> {
+    let secret = |labels: &metadata::Labels| -> Option<Secret> {
         let secret = json!({"metadata": {"name": "demo-ca", "labels": labels}});
         Some(serde_json::from_value(secret).expect("a Secret"))
     };

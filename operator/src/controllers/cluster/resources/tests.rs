@@ -1,0 +1,109 @@
+//! An operator upgrade applies what the previous release applied, so it restarts no pod.
+
+use confman_api::digest::Digest;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::controllers::cluster::model::Recovery;
+
+/// Specs that together reach every branch of the builders.
+fn specs() -> Vec<(&'static str, Value)> {
+    let bucket = json!({"url": "s3://backups/new", "credentialsSecretRef": {"name": "bucket"}});
+    let claim = json!({"url": "file:///backups", "claimName": "shared"});
+    let labels =
+        json!({"matchLabels": {"app": "db"}, "matchExpressions": [{"key": "tier", "operator": "In", "values": ["a"]}]});
+    let pods = json!({"topologyKey": "rack", "labelSelector": labels, "namespaces": ["db"], "namespaceSelector": {}});
+    let pods = json!({"requiredDuringSchedulingIgnoredDuringExecution": [pods],
+        "preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 5, "podAffinityTerm": pods}]});
+    let nodes = json!({"matchExpressions": [{"key": "ssd", "operator": "Exists"}],
+        "matchFields": [{"key": "metadata.name", "operator": "NotIn", "values": ["old"]}]});
+    let nodes = json!({"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [nodes, {}]},
+        "preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1, "preference": nodes}]});
+    let racks = json!([{"topologyKey": "rack", "maxSkew": 2, "whenUnsatisfiable": "DoNotSchedule"}]);
+    vec![
+        ("minimal", json!({})),
+        (
+            "empty sections",
+            json!({"resources": {}, "metadata": {}, "auth": {}, "webhooks": {},
+            "placement": {"affinity": {"podAntiAffinity": {}}}}),
+        ),
+        (
+            "settings",
+            json!({"raft": {"snapshotLogBytes": 1_048_576, "keepLogEntries": 5, "heartbeatMilliseconds": 300,
+                "electionTimeoutMilliseconds": 900},
+            "limits": {"diskReserveBytes": 0, "loginFailures": 3}, "webhooks": {"allow": ["10.96.0.0/12", "fd00::/8"]},
+            "observability": {"log": "debug", "tracing": {"endpoint": "https://collector:4317", "samplingRatePerMillion": 2500,
+                "headersSecretRef": {"name": "collector"}}},
+            "resources": {"requests": {"cpu": 1}, "limits": {"memory": "1Gi"}}, "imagePullSecrets": [{"name": "registry"}],
+            "metadata": {"labels": {"team": "a"}, "annotations": {"role": "all"}}, "serviceAccountAnnotations": {"role": "own"},
+            "storage": {"size": "1Gi", "storageClassName": "fast"}, "volumes": {"deletionPolicy": "Delete"},
+            "auth": {"apiKeysSecretRef": {"name": "keys"}}}),
+        ),
+        (
+            "placement",
+            json!({"placement": {"nodeSelector": {"pool": "a"}, "priorityClassName": "high",
+            "tolerations": [{}, {"key": "k", "operator": "Equal", "value": "v", "effect": "NoExecute", "tolerationSeconds": 9}],
+            "affinity": {"nodeAffinity": nodes, "podAffinity": pods}}}),
+        ),
+        (
+            "anti-affinity",
+            json!({"placement": {"affinity": {"podAntiAffinity": pods}}}),
+        ),
+        ("spread", json!({"placement": {"topologySpreadConstraints": racks}})),
+        (
+            "managed TLS",
+            json!({"tls": {"mode": "managed"}, "encryptionKeySecretRef": {"name": "encryption"},
+            "backup": {"destination": claim}, "restoreFrom": {"source": bucket, "name": "b", "clusterId": "c", "atIndex": 7}}),
+        ),
+        (
+            "TLS Secret",
+            json!({"tls": {"mode": "secret", "secretRef": {"name": "own"}},
+            "backup": {"destination": bucket}, "restoreFrom": {"source": claim}}),
+        ),
+        (
+            "cert-manager",
+            json!({"tls": {"mode": "certManager", "hosts": ["a.example"], "issuerRef": {"name": "ca", "kind": "ClusterIssuer"}},
+            "backup": {"destination": claim}, "restoreFrom": {"source": claim}}),
+        ),
+    ]
+}
+
+/// The snapshot was recorded with the builders of release 0.1.0, so neither the package version nor the order of fields can reach an
+/// object unnoticed. A changed settings digest restarts every pod.
+#[test]
+fn objects_and_settings_digests_are_those_of_the_first_release() {
+    let recovery = Recovery {
+        lost: "cluster-0".to_owned(),
+        pod: "demo-0".to_owned(),
+    };
+    let issuer = TokenIssuer {
+        issuer: "https://kubernetes.default.svc".to_owned(),
+        jwks: "{}".to_owned(),
+    };
+    let mut lines = Vec::new();
+    for (name, mut spec) in specs() {
+        spec["image"] = json!("confman-node:1");
+        spec["rootAdmins"] = json!(["user:platform"]);
+        for (stage, id) in [("new", None), ("recovered", Some("cluster-1"))] {
+            let metadata = json!({"name": "demo", "namespace": "apps", "uid": "cluster-0"});
+            let cluster: ConfmanCluster =
+                convert(&json!({"metadata": metadata, "spec": spec, "status": {"clusterId": id}}));
+            let surroundings = Surroundings {
+                pods: 3,
+                storage: &cluster.spec.storage,
+                operator_namespace: "confman-system",
+                server_ca: id.map(|_| "PEM"),
+                token_issuer: id.map(|_| &issuer),
+                cluster_id: id.unwrap_or("cluster-0"),
+                chooses_ids: id.is_some(),
+                recovered: id.map(|_| (&recovery, "demo-0:8445")),
+            };
+            let objects = Digest::of_canonical(&json!(children(&cluster, &surroundings)));
+            lines.push(format!(
+                "{name}, {stage}: {} {objects}",
+                settings::digest(&cluster.spec)
+            ));
+        }
+    }
+    insta::assert_snapshot!(lines.join("\n"));
+}
