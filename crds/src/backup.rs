@@ -1,63 +1,70 @@
 //! Backups of a cluster, and what a cluster is restored from.
 
+use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::tls::SecretRef;
 
 /// Backups that the leader takes by itself, see `docs/operations/backup-and-recovery.md`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Backup {
     /// Where they go.
+    #[garde(dive)]
     pub destination: BackupPlace,
     /// Seconds between two backups; 0 takes them on demand only. Default a day.
     #[serde(default = "a_day")]
-    #[schemars(range(min = 0, max = 31_536_000))]
+    #[garde(range(min = 0, max = 31_536_000))]
     pub interval_seconds: i64,
     /// How many are kept: 1 to 1000. Default 7.
     #[serde(default = "seven")]
-    #[schemars(range(min = 1, max = 1000))]
+    #[garde(range(min = 1, max = 1000))]
     pub keep: i32,
 }
 
 /// What a new cluster begins with instead of nothing.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct RestoreFrom {
     /// Where the backups are.
+    #[garde(dive)]
     pub source: BackupPlace,
     /// Id of the cluster that they are of; needed where there are backups of several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[A-Za-z0-9_-]+$"))]
+    #[schemars(regex(pattern = r"^[A-Za-z0-9_-]+$"))]
+    #[garde(length(chars, min = 1, max = 64))]
     pub cluster_id: Option<String>,
     /// Name of the backup; the newest when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 128), regex(pattern = r"^[A-Za-z0-9._:-]+$"))]
+    #[schemars(regex(pattern = r"^[A-Za-z0-9._:-]+$"))]
+    #[garde(length(chars, min = 1, max = 128))]
     pub name: Option<String>,
     /// Restore everything up to this log index and nothing after it; all of the backup when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1))]
+    #[garde(range(min = 1))]
     pub at_index: Option<i64>,
 }
 
 /// A bucket, or a volume that every node can mount.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "self.url.startsWith('file:') == has(self.claimName)", "message": "claimName names the volume that is mounted at the folder of a file:/// url, and belongs to no other url"}
 ]))]
 pub struct BackupPlace {
     /// `s3://BUCKET/PREFIX`, or `file:///FOLDER` with `claimName`.
-    #[schemars(length(min = 1, max = 1024), regex(pattern = r"^(s3://[^/]+(/.*)?|file:///.+)$"))]
+    #[schemars(regex(pattern = r"^(s3://[^/]+(/.*)?|file:///.+)$"))]
+    #[garde(length(chars, min = 1, max = 1024))]
     pub url: String,
     /// Secret in the same Kubernetes namespace whose entries are environment variables for the bucket, such as
     /// `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY`, `AWS_REGION` and `AWS_ENDPOINT`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub credentials_secret_ref: Option<SecretRef>,
     /// `PersistentVolumeClaim` (`ReadWriteMany`) that is mounted at the folder of the url.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 253))]
+    #[garde(length(chars, min = 1, max = 253))]
     pub claim_name: Option<String>,
 }
 

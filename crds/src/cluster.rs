@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use garde::Validate;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::CustomResource;
@@ -21,7 +22,7 @@ use crate::tls::{SecretRef, Tls};
 use crate::workflow::{HistoryRetention, Workflow};
 
 /// A cluster of Confman nodes.
-#[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
     version = "v1alpha1",
@@ -52,6 +53,7 @@ use crate::workflow::{HistoryRetention, Workflow};
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 )]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct ConfmanClusterSpec {
     /// Number of nodes: 1, 3, 5 or 7. Nodes join and leave one at a time, while the cluster works.
     #[serde(default = "three")]
@@ -61,30 +63,32 @@ pub struct ConfmanClusterSpec {
     pub replicas: i32,
     /// Image of `confman-node`. Defaults to the operator's node image when the cluster is created; omitting it later keeps `status.image`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
+    // Empty means omitted; only the API server can tell it from an explicit "".
     #[schemars(length(min = 1, max = 512))]
     pub image: String,
     /// Secrets with the credentials of the image's registry, as in a pod: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 16), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
+    #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
+    #[garde(length(max = 16), dive)]
     pub image_pull_secrets: Vec<SecretRef>,
     /// Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64. Once the cluster exists, a change counts in
     /// the name of a present one, and waits for another where somebody is added.
-    #[schemars(length(min = 1, max = 64), inner(length(min = 1, max = 320)))]
+    #[garde(length(min = 1, max = 64), inner(length(chars, min = 1, max = 320)))]
     pub root_admins: Vec<String>,
     /// What holds where nothing else is said.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub defaults: Option<Defaults>,
     /// What can authenticate people and workloads. Once the cluster exists, a change counts in the name of an admin of `/`, and
     /// waits for another.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub identity: Option<Identity>,
     /// Which other Kubernetes namespaces may declare which config namespaces: at most 256; without an entry only this one may.
     /// Once the cluster exists, a change counts in the name of an admin of `/`, and waits for another where something is added.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(
-        length(max = 256),
-        extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["kubernetesNamespace"])
-    )]
+    #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["kubernetesNamespace"]))]
+    #[garde(length(max = 256), dive)]
     pub delegations: Vec<Delegation>,
     /// The volume of each node. It can grow, where its storage class lets it.
     #[serde(default)]
@@ -92,15 +96,18 @@ pub struct ConfmanClusterSpec {
         {"rule": "has(self.storageClassName) || !has(oldSelf.storageClassName)",
             "message": "storage.storageClassName can be replaced and not taken away: write the name of the default class"}
     ]))]
+    #[garde(dive)]
     pub storage: Storage,
     /// What becomes of the volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub volumes: Option<Volumes>,
     /// Resources of each node's container.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
     /// Where the pods may run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub placement: Option<Placement>,
     /// Labels and annotations of what the operator makes for the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -112,46 +119,54 @@ pub struct ConfmanClusterSpec {
     pub service_account_annotations: BTreeMap<String, String>,
     /// Settings of the Raft log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub raft: Option<RaftSettings>,
     /// Limits of the nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub limits: Option<NodeLimits>,
     /// How the nodes send webhooks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub webhooks: Option<WebhookSettings>,
     /// Logs and spans of the nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub observability: Option<Observability>,
     /// While this is true, the operator only looks: it changes no members, pods, volumes or other objects of the cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
     /// Who may call the nodes over HTTP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub auth: Option<Auth>,
     /// TLS on the port for clients; plain HTTP when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub tls: Option<Tls>,
     /// Secret whose entry `keys` has the keys that seal secret values: lines of `NAME:BASE64` of 32 random bytes, the first seals,
     /// all open. Without it, values that have to be sealed are refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub encryption_key_secret_ref: Option<SecretRef>,
     /// The `PublishRequest` objects for this cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub requests: Option<Requests>,
     /// Backups, by a schedule; none are taken when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub backup: Option<Backup>,
     /// Backup of another cluster that this one begins with, instead of `rootAdmins`, `defaults` and `identity`: those are as they
     /// were. Open requests are withdrawn. Cannot be changed once the cluster exists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub restore_from: Option<RestoreFrom>,
     /// Id of the cluster whose Secrets and volumes a deleted object of this name has left: this one goes on with it, with all that it
     /// has. `rootAdmins`, `defaults` and `identity` are as they were. It stays in the spec, and cannot be changed once the cluster works.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(
-        length(max = 64),
-        regex(pattern = r"^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-[0-9]+)?$")
-    )]
+    #[schemars(regex(pattern = r"^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-[0-9]+)?$"))]
+    #[garde(length(chars, max = 64))]
     pub adopt_cluster_id: Option<String>,
 }
 
@@ -173,31 +188,31 @@ fn from_bootstrap_on(rule: &str) -> Rule {
 }
 
 /// Settings of `/` at bootstrap.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Defaults {
     /// Floor of every namespace's workflow; approval by one other person when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub workflow: Option<Workflow>,
     /// How long superseded versions stay where no namespace says it; for ever when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub history_retention: Option<HistoryRetention>,
 }
 
 /// The volume of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Storage {
     /// Size, such as `10Gi`. Default `10Gi`.
     #[serde(default = "ten_gibibytes")]
-    #[schemars(
-        length(min = 1, max = 32),
-        regex(pattern = r"^[0-9]+(\.[0-9]+)?([KMGTPE]i|[kMGTPE])?$")
-    )]
+    #[schemars(regex(pattern = r"^[0-9]+(\.[0-9]+)?([KMGTPE]i|[kMGTPE])?$"))]
+    #[garde(length(chars, min = 1, max = 32))]
     pub size: String,
     /// Storage class; the default one when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 253))]
+    #[garde(length(chars, max = 253))]
     pub storage_class_name: Option<String>,
 }
 
@@ -229,12 +244,13 @@ pub struct Resources {
 }
 
 /// Authentication of HTTP callers.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Auth {
     /// Secret with one entry an API key: its name, and `sha256:<hex>` of its text (`confman-node keys`). `NAME-api-keys`, if there is
     /// one, when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub api_keys_secret_ref: Option<SecretRef>,
 }
 

@@ -2,28 +2,32 @@
 
 use std::collections::BTreeMap;
 
+use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// What can authenticate people and workloads, see `docs/security/authentication.md`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct Identity {
     /// Issuers of bearer tokens (`OpenID` Connect), each of another URL and realm: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 16))]
+    #[garde(length(max = 16), dive)]
     pub issuers: Vec<Issuer>,
     /// CA certificates, as PEM, whose client certificates log people in, in the realm `mtls`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 65536))]
+    #[garde(length(chars, min = 1, max = 65536))]
     pub client_ca_pem: Option<String>,
     /// Which users are people; everybody whom Kubernetes does not use itself when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub humans: Option<Humans>,
     /// Which groups of Kubernetes users count, as subjects in which `*` stands for any text, such as `group:payments-*`: at most 64
     /// patterns. Whoever is in more than 64 groups that count can neither ask nor review. All but `system:*` when not given.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 64), inner(length(min = 1, max = 256), regex(pattern = r"^group:")))]
+    #[schemars(inner(regex(pattern = r"^group:")))]
+    #[garde(length(max = 64), inner(length(chars, min = 1, max = 256)))]
     pub groups: Vec<String>,
     /// Login to person, as subjects: who logs in as the first is the second.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -35,58 +39,61 @@ pub struct Identity {
 }
 
 /// Patterns of users who are people, as subjects in which `*` stands for any text, such as `user:corp/*`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Humans {
     /// Who may be a person: at most 64; `user:*` when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(length(min = 1, max = 256)))]
+    #[schemars(inner(length(min = 1, max = 256)))]
+    #[garde(length(max = 64))]
     pub include: Option<Vec<String>>,
     /// Who is none all the same: at most 64; `system:*` and `kubernetes-admin` of every realm when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(length(min = 1, max = 256)))]
+    #[schemars(inner(length(min = 1, max = 256)))]
+    #[garde(length(max = 64))]
     pub exclude: Option<Vec<String>>,
 }
 
 /// One issuer of bearer tokens.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct Issuer {
     /// Realm of its logins: `user:REALM/NAME`; `kubernetes` for service accounts.
-    #[schemars(length(min = 1, max = 63))]
+    #[garde(length(chars, min = 1, max = 63))]
     pub realm: String,
     /// `iss` of its tokens, exactly: an https URL.
-    #[schemars(length(min = 1, max = 512))]
+    #[garde(length(chars, min = 1, max = 512))]
     pub url: String,
     /// A token must name one of these as `aud`: 1 to 16.
-    #[schemars(length(min = 1, max = 16), inner(length(min = 1, max = 256)))]
+    #[garde(length(min = 1, max = 16), inner(length(chars, min = 1, max = 256)))]
     pub audiences: Vec<String>,
     /// Accepted signatures; RS256 and ES256 when not given.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 9), inner(length(min = 1, max = 8)))]
+    #[garde(length(max = 9), inner(length(chars, min = 1, max = 8)))]
     pub algorithms: Vec<String>,
     /// Claim with the name of the login; `sub` when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 256))]
+    #[garde(length(chars, min = 1, max = 256))]
     pub username_claim: Option<String>,
     /// Claim with the list of groups; no groups when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 256))]
+    #[garde(length(chars, min = 1, max = 256))]
     pub groups_claim: Option<String>,
     /// Whom it authenticates; people when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subjects: Option<IssuerSubjects>,
     /// URL of its keys (JWKS); discovered below `url` when neither this nor `jwks` is given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 512))]
+    #[garde(length(chars, min = 1, max = 512))]
     pub jwks_url: Option<String>,
     /// Its keys themselves (JWKS, as JSON text), for an issuer that nodes cannot reach.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 65536))]
+    #[garde(length(chars, min = 1, max = 65536))]
     pub jwks: Option<String>,
     /// CA certificates, as PEM, for fetching the keys; the usual public ones when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 65536))]
+    #[garde(length(chars, min = 1, max = 65536))]
     pub ca_pem: Option<String>,
 }
 

@@ -15,6 +15,7 @@ mod publish_request;
 mod requests;
 mod schema;
 mod tls;
+mod validation;
 mod webhook;
 mod workflow;
 
@@ -42,6 +43,7 @@ pub use publish_request::{
 };
 pub use requests::Requests;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
+pub use validation::validate;
 pub use webhook::{Webhook, WebhookEvent, WebhookFormat, WebhookSecretRef};
 pub use workflow::{
     Channel, HistoryRetention, PublishMode, RollbackMode, Schema, SchemaConfigMapRef, SchemaReference, Workflow,

@@ -1,5 +1,6 @@
 //! `ConfigNamespace`: a config namespace in Raft, its roles and its workflow.
 
+use garde::Validate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::CustomResource;
 use schemars::JsonSchema;
@@ -8,11 +9,12 @@ use serde::{Deserialize, Serialize};
 use crate::projection::Projection;
 use crate::publish_request::{RefusedReview, Review};
 use crate::schema;
+use crate::validation::object_name;
 use crate::webhook::Webhook;
 use crate::workflow::{HistoryRetention, Schema, Workflow};
 
 /// A config namespace.
-#[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
     version = "v1alpha1",
@@ -31,45 +33,51 @@ use crate::workflow::{HistoryRetention, Schema, Workflow};
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 )]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct ConfigNamespaceSpec {
     /// The `ConfmanCluster`. Immutable.
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self == oldSelf", "message": "clusterRef is immutable"}
     ]))]
+    #[garde(dive)]
     pub cluster_ref: ClusterRef,
     /// Path of the config namespace, such as `/teams/payments`: at most 16 segments and 512 bytes. Immutable.
     #[schemars(
-        length(min = 1, max = 512),
         regex(pattern = r"^/([a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?(/[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?){0,15})?$"),
         extend("x-kubernetes-validations" = [{"rule": "self == oldSelf", "message": "path is immutable"}])
     )]
+    #[garde(length(chars, min = 1, max = 512))]
     pub path: String,
     /// A name for people: at most 128 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 128))]
+    #[garde(length(chars, max = 128))]
     pub display_name: Option<String>,
     /// What it is for: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 2048))]
+    #[garde(length(chars, max = 2048))]
     pub description: Option<String>,
     /// Contact of the owning team: at most 256 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 256))]
+    #[garde(length(chars, max = 256))]
     pub owner: Option<String>,
     /// Whether roles, schemas and values of the ancestors also hold here. Their workflow holds either way. Default true.
     #[serde(default = "inherits")]
     pub inherit: bool,
     /// Who holds which role, as subjects: `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME` or `key:NAME`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub roles: Option<Roles>,
     /// What a change needs; the parent's when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub workflow: Option<Workflow>,
     /// What values must look like, beside what the schemas of the ancestors ask for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub schema: Option<Schema>,
     /// How long superseded versions stay; the parent's when not given, else for ever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub history_retention: Option<HistoryRetention>,
     /// What goes with this object. `Retain`: nothing. `Delete`: its `ConfigMap`s, and the config namespace if nothing is in
     /// it; published values are never deleted. Default `Retain`.
@@ -77,17 +85,13 @@ pub struct ConfigNamespaceSpec {
     pub deletion_policy: Option<DeletionPolicy>,
     /// Who is told what happens here: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(
-        length(max = 16),
-        extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"])
-    )]
+    #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
+    #[garde(length(max = 16), dive)]
     pub webhooks: Vec<Webhook>,
     /// `ConfigMap`s that always hold the published values: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(
-        length(max = 16),
-        extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["configMapName"])
-    )]
+    #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["configMapName"]))]
+    #[garde(length(max = 16), dive)]
     pub projections: Vec<Projection>,
 }
 
@@ -105,38 +109,44 @@ pub enum DeletionPolicy {
 }
 
 /// A `ConfmanCluster`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterRef {
     /// Its name.
-    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
+    #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
+    #[garde(length(chars, min = 1, max = 253), custom(object_name))]
     pub name: String,
     /// Its Kubernetes namespace; that of the object when not given. Another one must have delegated the path to the object's:
     /// `spec.delegations` of the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 63), regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"))]
+    #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"))]
+    #[garde(length(chars, min = 1, max = 63), inner(custom(object_name)))]
     pub namespace: Option<String>,
 }
 
 /// Role assignments; each role may also do what the ones before it may. At most 256 subjects in all.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Roles {
     /// Read published values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256), inner(length(min = 1, max = 320)), extend("x-kubernetes-list-type" = "set"))]
+    #[schemars(extend("x-kubernetes-list-type" = "set"))]
+    #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
     pub viewer: Vec<String>,
     /// Also submit changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256), inner(length(min = 1, max = 320)), extend("x-kubernetes-list-type" = "set"))]
+    #[schemars(extend("x-kubernetes-list-type" = "set"))]
+    #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
     pub editor: Vec<String>,
     /// Also approve and reject changes of others.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256), inner(length(min = 1, max = 320)), extend("x-kubernetes-list-type" = "set"))]
+    #[schemars(extend("x-kubernetes-list-type" = "set"))]
+    #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
     pub publisher: Vec<String>,
     /// Also change roles and workflow.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256), inner(length(min = 1, max = 320)), extend("x-kubernetes-list-type" = "set"))]
+    #[schemars(extend("x-kubernetes-list-type" = "set"))]
+    #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
     pub admin: Vec<String>,
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -9,8 +10,9 @@ use crate::affinity::Affinity;
 use crate::tls::SecretRef;
 
 /// Where pods may run. Without it they spread over hosts and zones as far as there are any.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct Placement {
     /// Labels that a Kubernetes node must have.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -18,28 +20,30 @@ pub struct Placement {
     pub node_selector: BTreeMap<String, String>,
     /// Taints of Kubernetes nodes that are no obstacle.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 32))]
+    #[garde(length(max = 32), dive)]
     pub tolerations: Vec<Toleration>,
     /// On which Kubernetes nodes, near which pods, and far from which.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub affinity: Option<Affinity>,
     /// How evenly pods are spread, instead of the default.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 8))]
+    #[garde(length(max = 8), dive)]
     pub topology_spread_constraints: Vec<TopologySpreadConstraint>,
     /// Priority class; pods of a store should outlive those that read from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 253))]
+    #[garde(length(chars, min = 1, max = 253))]
     pub priority_class_name: Option<String>,
 }
 
 /// A taint that is no obstacle, as in a pod.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct Toleration {
     /// Key of the taint; every key when not given, with the operator `Exists`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 317))]
+    #[garde(length(chars, min = 1, max = 317))]
     pub key: Option<String>,
     /// `Exists` or `Equal`; `Equal` when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -47,7 +51,7 @@ pub struct Toleration {
     pub operator: Option<String>,
     /// Value of the taint, with `Equal`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 63))]
+    #[garde(length(chars, max = 63))]
     pub value: Option<String>,
     /// Effect of the taint; every effect when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -59,14 +63,15 @@ pub struct Toleration {
 }
 
 /// How evenly pods are spread, as in a pod; it is always about the pods of this cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct TopologySpreadConstraint {
     /// Label of Kubernetes nodes whose values are the places, such as `topology.kubernetes.io/zone`.
-    #[schemars(length(min = 1, max = 317))]
+    #[garde(length(chars, min = 1, max = 317))]
     pub topology_key: String,
     /// By how many pods two places may differ.
-    #[schemars(range(min = 1, max = 7))]
+    #[garde(range(min = 1, max = 7))]
     pub max_skew: i32,
     /// What happens to a pod that fits nowhere.
     #[schemars(extend("enum" = ["DoNotSchedule", "ScheduleAnyway"]))]
@@ -95,8 +100,9 @@ pub struct ObjectMetadata {
 }
 
 /// What becomes of volumes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct Volumes {
     /// When the cluster is deleted or loses nodes.
     #[serde(default)]
@@ -104,7 +110,7 @@ pub struct Volumes {
     /// Seconds after which a volume counts as lost whose only machine is not in this Kubernetes any more; the node then gets an
     /// empty one. 600 when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0, max = 604_800))]
+    #[garde(range(min = 0, max = 604_800))]
     pub lost_after_seconds: Option<i64>,
 }
 
@@ -119,7 +125,7 @@ pub enum VolumeDeletionPolicy {
 }
 
 /// The Raft log of each node, and how soon a silent leader is replaced.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "(has(self.electionTimeoutMilliseconds) ? self.electionTimeoutMilliseconds : 400) >= 2 * (has(self.heartbeatMilliseconds) ? self.heartbeatMilliseconds : 150)",
@@ -128,76 +134,80 @@ pub enum VolumeDeletionPolicy {
 pub struct RaftSettings {
     /// Bytes of log since the last snapshot that trigger the next; 64 MiB when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1_048_576, max = 17_179_869_184_i64))]
+    #[garde(range(min = 1_048_576, max = 17_179_869_184_i64))]
     pub snapshot_log_bytes: Option<i64>,
     /// Entries that stay in the log behind a snapshot, for nodes that were away for a moment; 200000 when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0, max = 10_000_000))]
+    #[garde(range(min = 0, max = 10_000_000))]
     pub keep_log_entries: Option<i64>,
     /// Milliseconds between two heartbeats of the leader; 150 when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 50, max = 1000))]
+    #[garde(range(min = 50, max = 1000))]
     pub heartbeat_milliseconds: Option<i64>,
     /// Shortest election timeout in milliseconds, 400 when not given; the longest is 7/4 of it. A leader that is silent for the sum of both
     /// is replaced. More of it suits nodes that are far from each other, or stand still at times.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 100, max = 10_000))]
+    #[garde(range(min = 100, max = 10_000))]
     pub election_timeout_milliseconds: Option<i64>,
 }
 
 /// Limits of each node.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeLimits {
     /// Bytes of the volume that stay free, an eighth of a small volume at most; below, writes are refused. 256 MiB when
     /// not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0, max = 1_099_511_627_776_i64))]
+    #[garde(range(min = 0, max = 1_099_511_627_776_i64))]
     pub disk_reserve_bytes: Option<i64>,
     /// Failed logins that an address may have at once before it is slowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1, max = 1_000_000))]
+    #[garde(range(min = 1, max = 1_000_000))]
     pub login_failures: Option<i64>,
 }
 
 /// How nodes send webhooks.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct WebhookSettings {
     /// Internal networks that webhooks may connect to, such as `10.96.0.10/32`: at most 32. Public addresses are open without.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 32), inner(length(min = 1, max = 43)), extend("x-kubernetes-validations" = [
+    #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())",
             "message": "webhooks.allow: networks such as 10.96.0.0/12 or fd00::/8, with no bit set behind the prefix"}
     ]))]
+    #[garde(length(max = 32), inner(length(chars, min = 1, max = 43)))]
     pub allow: Vec<String>,
 }
 
 /// What nodes tell about themselves. Metrics are always served, on port 9090.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Observability {
     /// What is logged, such as `info` or `info,confman_node=debug`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 1024))]
+    #[garde(length(chars, min = 1, max = 1024))]
     pub log: Option<String>,
     /// Where spans go; none are made when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub tracing: Option<Tracing>,
 }
 
 /// Spans, by OTLP over gRPC.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Tracing {
     /// Who receives them, such as `http://collector.monitoring:4317`.
-    #[schemars(length(min = 1, max = 512), regex(pattern = r"^https?://"))]
+    #[schemars(regex(pattern = r"^https?://"))]
+    #[garde(length(chars, min = 1, max = 512))]
     pub endpoint: String,
     /// How many of a million traces are kept, where the caller has not decided it; all when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0, max = 1_000_000))]
+    #[garde(range(min = 0, max = 1_000_000))]
     pub sampling_rate_per_million: Option<i32>,
     /// Secret whose entry `headers` has what the receiver asks for, as `NAME=VALUE` with commas between.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub headers_secret_ref: Option<SecretRef>,
 }

@@ -1,17 +1,17 @@
 //! Projections: published values as `ConfigMap`s beside their `ConfigNamespace`.
 
+use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/guides/projections.md`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct Projection {
     /// Its name. One that somebody else has made is left alone.
-    #[schemars(
-        length(min = 1, max = 253),
-        regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$")
-    )]
+    #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$"))]
+    #[garde(length(chars, min = 1, max = 253))]
     pub config_map_name: String,
     /// `keys`: a file for each key. `json`, `yaml` and `dotenv`: all of them in `config.json`, `config.yaml` or `config.env`.
     pub format: ProjectionFormat,

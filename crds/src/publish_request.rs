@@ -1,14 +1,16 @@
 //! `PublishRequest`: one change of one key, its reviews, and what became of it.
 
+use garde::Validate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::schema;
+use crate::validation::{byte_limit, object_name};
 
 /// A request to publish one change.
-#[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
     version = "v1alpha1",
@@ -36,14 +38,14 @@ use crate::schema;
     {"rule": "has(self.toVersion) == (self.operation == 'Rollback')",
      "message": "toVersion is the version that operation Rollback goes back to; no other operation has one"}
 ]))]
+#[garde(allow_unvalidated)]
 pub struct PublishRequestSpec {
     /// The `ConfigNamespace` in the same Kubernetes namespace.
+    #[garde(dive)]
     pub namespace_ref: NamespaceRef,
     /// The key: one path segment of at most 63 bytes; upper case and `_` are allowed.
-    #[schemars(
-        length(min = 1, max = 63),
-        regex(pattern = r"^[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?$")
-    )]
+    #[schemars(regex(pattern = r"^[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?$"))]
+    #[garde(length(chars, min = 1, max = 63))]
     pub key: String,
     /// What to do with it: `Put` a new value, `Delete` it, or `Rollback` to an earlier version.
     #[schemars(extend("enum" = ["Put", "Delete", "Rollback"]))]
@@ -54,41 +56,41 @@ pub struct PublishRequestSpec {
     pub value: Option<serde_json::Value>,
     /// The value as JSON text, kept exactly as written: at most 131072 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 131_072))]
+    #[garde(length(chars, min = 1, max = 131_072))]
     pub json: Option<String>,
     /// The value as a string: at most 131072 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 131_072))]
+    #[garde(length(chars, max = 131_072))]
     pub text: Option<String>,
     /// The value as bytes in base64: at most 131072 bytes decoded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 174_768))]
+    #[garde(length(chars, max = 174_768))]
     pub binary: Option<String>,
     /// The value as the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(
-        length(max = 2048),
-        regex(pattern = r"^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$")
-    )]
+    #[schemars(regex(pattern = r"^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$"))]
+    #[garde(length(chars, max = 2048))]
     pub secret_ref: Option<String>,
     /// A draft that was written over HTTP, instead of a value: also the way for values that are too large for an object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub draft: Option<DraftRef>,
     /// The version to go back to; of operation `Rollback` only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1))]
+    #[garde(range(min = 1))]
     pub to_version: Option<i64>,
     /// The live version that the change was made against, 0 for none; whatever is live at submission when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0))]
+    #[garde(range(min = 0))]
     pub expected_version: Option<i64>,
     /// Why: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 2048))]
+    #[garde(adapt(byte_limit), length(bytes, max = 2048))]
     pub reason: Option<String>,
     /// User names that it was made on behalf of; they may not approve it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 16), inner(length(min = 1, max = 256)), extend("x-kubernetes-list-type" = "set"))]
+    #[schemars(extend("x-kubernetes-list-type" = "set"))]
+    #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
     pub on_behalf_of: Vec<String>,
     /// Who asked, as the API server authenticated them. Written by admission only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -96,20 +98,22 @@ pub struct PublishRequestSpec {
 }
 
 /// A `ConfigNamespace` in the same Kubernetes namespace.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NamespaceRef {
     /// Its name.
-    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
+    #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
+    #[garde(length(chars, min = 1, max = 253), custom(object_name))]
     pub name: String,
 }
 
 /// A draft of the same key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct DraftRef {
     /// Digest of its value, as the node answered it: `sha256:` and 64 hex digits. A draft that was changed since is another.
-    #[schemars(length(max = 71), regex(pattern = r"^sha256:[0-9a-f]{64}$"))]
+    #[schemars(regex(pattern = r"^sha256:[0-9a-f]{64}$"))]
+    #[garde(length(chars, max = 71))]
     pub digest: String,
 }
 
@@ -244,8 +248,9 @@ pub struct Violation {
 }
 
 /// One person's review.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct Review {
     /// Own user name.
     #[schemars(length(min = 1, max = 256))]
@@ -258,7 +263,7 @@ pub struct Review {
     pub reviewed_digest: String,
     /// Why: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 2048))]
+    #[garde(adapt(byte_limit), length(bytes, max = 2048))]
     pub comment: Option<String>,
     /// Written by admission only.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -2,17 +2,19 @@
 
 use std::time::Duration;
 
+use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Settings of the `PublishRequest` objects for a cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Requests {
     /// How long a decided request stays, as a whole number of `s`, `m`, `h` or `d`, such as `72h`; for ever when not given.
     /// The audit trail keeps what happened. Objects that Argo CD, Flux or Helm track are never removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 8), regex(pattern = r"^[1-9][0-9]{0,5}[smhd]$"))]
+    #[schemars(regex(pattern = r"^[1-9][0-9]{0,5}[smhd]$"))]
+    #[garde(length(chars, max = 8))]
     pub ttl_after_finished: Option<String>,
 }
 

@@ -1,18 +1,20 @@
 //! What must happen before a change is published, what values must look like, and how long history stays.
 
+use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// What must happen before a change is published; see `docs/concepts/approvals.md`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
 pub struct Workflow {
     /// False lets publishers write directly over HTTP; such writes are audited as unreviewed. Default true.
     #[serde(default = "approval_is_required")]
     pub require_approval: bool,
     /// Distinct people, other than the requester, who must approve: 1 to 16. Default 1.
     #[serde(default = "one")]
-    #[schemars(range(min = 1, max = 16))]
+    #[garde(range(min = 1, max = 16))]
     pub min_approvers: i32,
     /// `automatic`: the last approval publishes. `manual`: a publisher does. As in the parent when not given, else automatic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -22,7 +24,8 @@ pub struct Workflow {
     pub rollback: Option<RollbackMode>,
     /// Where people may ask and review: `kubernetes`, `http` or both. As in the parent when not given, else where the namespace is managed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 2), extend("x-kubernetes-list-type" = "set"))]
+    #[schemars(extend("x-kubernetes-list-type" = "set"))]
+    #[garde(length(max = 2))]
     pub channels: Vec<Channel>,
 }
 
@@ -65,7 +68,7 @@ pub enum Channel {
 }
 
 /// What the values of a namespace must look like: exactly one of `inline`, `ref` and `configMapRef`; see `docs/guides/schemas.md`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "[has(self.inline), has(self.ref), has(self.configMapRef)].filter(given, given).size() == 1",
@@ -74,51 +77,56 @@ pub enum Channel {
 pub struct Schema {
     /// The schema itself as JSON text: at most 262144 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 2, max = 262_144))]
+    #[garde(length(chars, min = 2, max = 262_144))]
     pub inline: Option<String>,
     /// One revision of a schema that is stored in the cluster.
     #[serde(default, rename = "ref", skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub reference: Option<SchemaReference>,
     /// A schema that is kept in a `ConfigMap` beside this object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
     pub config_map_ref: Option<SchemaConfigMapRef>,
 }
 
 /// An entry of a `ConfigMap`, as it was when its digest was taken: another text counts only with its own digest.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaConfigMapRef {
     /// Name of the `ConfigMap`, in the same Kubernetes namespace.
-    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
+    #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
+    #[garde(length(chars, min = 1, max = 253))]
     pub name: String,
     /// Its entry, JSON text of at most 262144 bytes, such as `schema.json`.
-    #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
+    #[schemars(regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
+    #[garde(length(chars, min = 1, max = 253))]
     pub key: String,
     /// What `sha256sum` says of the text: `sha256:` and 64 hex digits.
-    #[schemars(length(max = 71), regex(pattern = r"^sha256:[0-9a-f]{64}$"))]
+    #[schemars(regex(pattern = r"^sha256:[0-9a-f]{64}$"))]
+    #[garde(length(chars, max = 71))]
     pub digest: String,
 }
 
 /// One revision of a stored schema.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaReference {
     /// Its path, such as `/teams/payments`: what is behind `/api/v1/schemas`.
-    #[schemars(length(min = 1, max = 512))]
+    #[garde(length(chars, min = 1, max = 512))]
     pub path: String,
     /// Its revision: 1, 2, 3 and so on.
-    #[schemars(range(min = 1))]
+    #[garde(range(min = 1))]
     pub revision: i64,
 }
 
 /// How long superseded versions stay; one is dropped only when it breaks both limits.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct HistoryRetention {
     /// Versions of a key that stay at least: 2 or more.
-    #[schemars(range(min = 2, max = 1_000_000))]
+    #[garde(range(min = 2, max = 1_000_000))]
     pub versions: i32,
     /// Days that a version stays at least.
-    #[schemars(range(min = 0, max = 36_500))]
+    #[garde(range(min = 0, max = 36_500))]
     pub days: i32,
 }

@@ -3,7 +3,7 @@
 use confman_crds::ConfigNamespace;
 
 use super::governance::{self, Cluster, Reviewed, Written};
-use super::review::{Answer, Denied, Request, parse};
+use super::review::{Answer, Denied, Request, parse, validate};
 use super::state::Admission;
 use confman_translate as translate;
 
@@ -19,6 +19,7 @@ pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> An
     };
     let path = translate::path(&new.spec)?;
     let digest = translate::governance_digest(&new.spec)?;
+    validate("spec", &new.spec)?;
     let cluster = admission
         .lookup
         .cluster(&request.namespace, &new.spec.cluster_ref)

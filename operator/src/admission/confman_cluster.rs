@@ -6,7 +6,7 @@ use confman_crds::ConfmanCluster;
 
 use super::governance::{self, Cluster, Reviewed, Written};
 use super::lookup::Recipient;
-use super::review::{Answer, Denied, Request, parse};
+use super::review::{Answer, Denied, Request, parse, validate};
 use super::state::Admission;
 use confman_translate as translate;
 
@@ -26,6 +26,7 @@ pub(super) fn on_update(admission: &Admission, request: &Request<'_>) -> Answer 
         path: NamespacePath::root(),
         digest: translate::cluster_governance(&new.spec)?.digest(),
     };
+    validate("spec", &new.spec)?;
     governance::stamp(admission, request, written)
 }
 

@@ -10,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::json;
 
 use super::lookup::Recipient;
-use super::review::{Add, Answer, Denied, Request, UserInfo, check_text};
+use super::review::{Add, Answer, Denied, Request, UserInfo, validate};
 use super::state::Admission;
 use confman_translate as translate;
 
@@ -167,7 +167,7 @@ fn check_review(
         let message = "status.reviews: stamps are written by admission only; leave `stamp` out";
         return Err(Denied::forbidden(message));
     }
-    check_text("status.reviews: comment", review.comment.as_deref(), 2048)?;
+    validate("status.reviews", review)?;
     if pending.requested_by == Principal::from_kubernetes_username(name).to_string() {
         let message = format!("{name} asked for this; nobody reviews their own request, another admin must");
         return Err(Denied::forbidden(message));

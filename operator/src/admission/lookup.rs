@@ -55,7 +55,8 @@ impl Request<'_> {
     }
 }
 
-/// Reads from the API server, live: a stamp is never made from a stale cache.
+/// Reads from the API server, live: a stamp is never made from a stale cache. Names become part of the request path, so
+/// callers validate the spec first.
 #[derive(Clone)]
 pub struct Lookup {
     client: Client,
@@ -69,7 +70,6 @@ impl Lookup {
 
     /// The cluster that the config namespace `kubernetes_namespace/name` belongs to.
     pub async fn cluster_of_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<Recipient, Denied> {
-        check_name("spec.namespaceRef.name", name)?;
         let api = Api::<ConfigNamespace>::namespaced(self.client.clone(), kubernetes_namespace);
         let found = api.get_opt(name).await.map_err(|error| unreadable(&error))?;
         let namespace = found.ok_or_else(|| {
@@ -85,8 +85,6 @@ impl Lookup {
     pub async fn cluster(&self, kubernetes_namespace: &str, reference: &ClusterRef) -> Result<Recipient, Denied> {
         let kubernetes_namespace = reference.namespace.as_deref().unwrap_or(kubernetes_namespace);
         let name = &reference.name;
-        check_name("spec.clusterRef.name", name)?;
-        check_name("spec.clusterRef.namespace", kubernetes_namespace)?;
         let api = Api::<ConfmanCluster>::namespaced(self.client.clone(), kubernetes_namespace);
         let found = api.get_opt(name).await.map_err(|error| unreadable(&error))?;
         let cluster = found.ok_or_else(|| {
@@ -133,20 +131,6 @@ impl Lookup {
             Some(SubjectAccessReviewStatus { allowed: true, .. })
         ))
     }
-}
-
-/// What is looked up becomes a part of a path, before the definition has seen it.
-fn check_name(field: &str, name: &str) -> Result<(), Denied> {
-    let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-    let is_fine = |byte: u8| is_plain(byte) || matches!(byte, b'-' | b'.');
-    let (first, last) = (name.bytes().next(), name.bytes().last());
-    if first.is_some_and(is_plain) && last.is_some_and(is_plain) && name.bytes().all(is_fine) {
-        return Ok(());
-    }
-    let name: String = name.chars().take(64).collect();
-    Err(Denied::invalid(format!(
-        "{field}: {name:?} is no name of an object: it has lower-case letters and digits, with - and . between them"
-    )))
 }
 
 fn unreadable(error: &kube::Error) -> Denied {

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::review::{Add, Answer, Denied, Request, UserInfo, check_text, parse};
+use super::review::{Add, Answer, Denied, Request, UserInfo, parse, validate};
 use super::state::Admission;
 use confman_translate::{self as translate, FieldError, check_depth};
 
@@ -58,7 +58,7 @@ pub(super) async fn on_create(admission: &Admission, request: &Request<'_>) -> A
     }
     check_requested_by(object.spec.requested_by.as_ref(), &request.user_info)?;
     let spec = translate::request_spec(&object.spec)?;
-    check_text("spec.reason", spec.reason.as_deref(), 2048)?;
+    validate("spec", &object.spec)?;
     let cluster = admission
         .lookup
         .cluster_of_namespace(&request.namespace, &spec.namespace_ref)
@@ -187,7 +187,7 @@ async fn check_review(
     }
     let decision = translate::decision(&review.decision)?;
     check_person(object, user, decision)?;
-    check_text("status.reviews: comment", review.comment.as_deref(), 2048)?;
+    validate("status.reviews", review)?;
     check_content(object, review)?;
     let config_namespace = &object.spec.namespace_ref.name;
     let needs_right = decision != Decision::Withdraw;

@@ -151,14 +151,9 @@ pub(super) fn parse<T: DeserializeOwned>(raw: &RawValue) -> Result<T, Denied> {
     })
 }
 
-/// Refuses a text that is longer than `limit` bytes; nodes count in them, the CRDs in characters.
-pub(super) fn check_text(field: &str, text: Option<&str>, limit: usize) -> Result<(), Denied> {
-    match text.map(str::len) {
-        Some(actual) if actual > limit => Err(Denied::invalid(format!(
-            "{field}: it has {actual} bytes, the limit is {limit}"
-        ))),
-        Some(_) | None => Ok(()),
-    }
+/// Refuses `value`, which is at `field` of the object, if it breaks a limit of its type.
+pub(super) fn validate(field: &str, value: &impl garde::Validate<Context = ()>) -> Result<(), Denied> {
+    confman_crds::validate(field, value).map_err(Denied::invalid)
 }
 
 /// One operation of a JSON patch (RFC 6902): adds `value` at `path`, or replaces what is there.

@@ -1,0 +1,126 @@
+//! Validation with garde. schemars reads the same `length` and `range` attributes, so the CRDs and admission share their limits.
+//!
+//! Kubernetes counts the length of a string in characters, and so does `length(chars, …)`.
+
+use garde::Validate;
+
+/// A refusal lists at most this many errors.
+const MAX_ERRORS: usize = 8;
+
+/// Validates `value`, which is at `field` of an object. The error names each invalid field by its path in the manifest.
+pub fn validate(field: &str, value: &impl Validate<Context = ()>) -> Result<(), String> {
+    value.validate().map_err(|report| {
+        let errors = report.iter().take(MAX_ERRORS);
+        let errors = errors.map(|(path, error)| format!("{field}.{}: {error}", json_path(&path.to_string())));
+        errors.collect::<Vec<_>>().join("; ")
+    })
+}
+
+/// A path of Rust field names as serde renames them.
+fn json_path(path: &str) -> String {
+    let path = path.replace("schema.reference", "schema.ref");
+    let mut words = path.split('_');
+    let mut renamed = words.next().unwrap_or_default().to_owned();
+    for mut letters in words.map(str::chars) {
+        renamed.extend(letters.next().map(|first| first.to_ascii_uppercase()));
+        renamed.extend(letters);
+    }
+    renamed
+}
+
+/// Admission puts the name into a request path before the API server has checked its pattern.
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature of a garde rule")]
+pub(crate) fn object_name(name: &str, (): &()) -> garde::Result {
+    let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
+    let is_allowed = |letter: char| is_plain(letter) || matches!(letter, '-' | '.');
+    if name.starts_with(is_plain) && name.ends_with(is_plain) && name.chars().all(is_allowed) {
+        return Ok(());
+    }
+    let name: String = name.chars().take(64).collect();
+    Err(garde::Error::new(format!(
+        "{name:?} is no name of an object: it has lower-case letters and digits, with - and . between them"
+    )))
+}
+
+/// A garde adapter for texts that nodes limit in bytes. Its message names the unit, which the default one does not.
+pub(crate) mod byte_limit {
+    pub(crate) mod length {
+        pub(crate) mod bytes {
+            #[expect(clippy::ref_option, reason = "the signature of a garde rule")]
+            pub(crate) fn apply(text: &Option<String>, (_, limit): (usize, usize)) -> garde::Result {
+                match text.as_ref().map(String::len) {
+                    Some(actual) if actual > limit => Err(garde::Error::new(format!(
+                        "it has {actual} bytes, the limit is {limit}"
+                    ))),
+                    Some(_) | None => Ok(()),
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde::de::DeserializeOwned;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::{ConfigNamespaceSpec, ConfmanClusterSpec, PublishRequestSpec};
+
+    fn check<T: DeserializeOwned + Validate<Context = ()>>(spec: Value) -> Result<(), String> {
+        validate("spec", &serde_json::from_value::<T>(spec).expect("a spec"))
+    }
+
+    #[test]
+    fn errors_name_fields_as_the_manifest_does() {
+        for (field, value, path) in [
+            (
+                "historyRetention",
+                json!({"versions": 1, "days": 0}),
+                "historyRetention.versions",
+            ),
+            ("roles", json!({"admin": ["user:ada", ""]}), "roles.admin[1]"),
+            (
+                "projections",
+                json!([{"configMapName": "", "format": "json"}]),
+                "projections[0].configMapName",
+            ),
+            (
+                "schema",
+                json!({"ref": {"path": "/a", "revision": 0}}),
+                "schema.ref.revision",
+            ),
+            ("clusterRef", json!({"name": "../demo"}), "clusterRef.name"),
+            (
+                "clusterRef",
+                json!({"name": "demo", "namespace": "a/b"}),
+                "clusterRef.namespace",
+            ),
+        ] {
+            let mut spec = json!({"clusterRef": {"name": "demo"}, "path": "/a"});
+            spec[field] = value;
+            let error = check::<ConfigNamespaceSpec>(spec).expect_err(path);
+            assert!(error.starts_with(&format!("spec.{path}: ")), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_reason_is_limited_in_bytes_and_other_texts_in_characters() {
+        let request = |reason: String, name: String| {
+            check::<PublishRequestSpec>(json!({"namespaceRef": {"name": "a"}, "key": "k", "operation": "Delete",
+                "reason": reason, "onBehalfOf": [name]}))
+        };
+        assert_eq!(request("ä".repeat(1024), "ä".repeat(256)), Ok(()));
+        let refused = request("ä".repeat(1025), "ada".to_owned());
+        assert_eq!(
+            refused,
+            Err("spec.reason: it has 2050 bytes, the limit is 2048".to_owned())
+        );
+        assert!(request(String::new(), "ä".repeat(257)).is_err());
+    }
+
+    #[test]
+    fn a_cluster_may_omit_its_image() {
+        assert_eq!(check::<ConfmanClusterSpec>(json!({"rootAdmins": ["user:ada"]})), Ok(()));
+    }
+}
