@@ -49,6 +49,10 @@ pub mod governance {
     pub use crate::controllers::governance::*;
 }
 
+pub mod hex {
+    pub use ::hex::encode;
+}
+
 pub mod known {
     pub use crate::runtime::caches::stores::Stores as Known;
 }
@@ -80,4 +84,9 @@ pub mod seen {
         ReferenceSummary as SeenReference, RequestSummary as SeenRequest, SpecSummary as SeenSpec,
         StatusSummary as SeenStatus, StepSummary as SeenStep,
     };
+}
+
+impl metrics::Standing {
+    #[doc(hidden)]
+    pub const ALL: [Self; 3] = [Self::Ready, Self::Pending, Self::Stalled];
 }

@@ -8,7 +8,6 @@ pub mod cli;
 mod compat;
 pub mod controllers;
 pub mod error;
-pub mod hex;
 pub mod names;
 pub mod node_client;
 pub mod runtime;

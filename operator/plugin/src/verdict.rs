@@ -201,7 +201,7 @@ pub(crate) fn changed_nothing(status: &PublishRequestStatus) -> bool {
 }
 
 /// What somebody says to a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 pub(crate) enum Decision {
     Approve,
     Reject,
@@ -211,13 +211,8 @@ pub(crate) enum Decision {
 
 impl Decision {
     /// As it stands in a review.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Approve => "Approve",
-            Self::Reject => "Reject",
-            Self::Publish => "Publish",
-            Self::Withdraw => "Withdraw",
-        }
+    pub(crate) fn name(self) -> &'static str {
+        self.into()
     }
 
     /// The step that the cluster records for it.

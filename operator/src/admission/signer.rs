@@ -201,7 +201,7 @@ pub(super) fn stamped_user(user: &UserInfo, cluster: &Recipient) -> Result<Stamp
 pub(super) fn nonce() -> Result<String, Denied> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|_| Denied::unable("admission has no randomness; try again"))?;
-    Ok(crate::hex::encode(&bytes))
+    Ok(hex::encode(bytes))
 }
 
 /// Now.

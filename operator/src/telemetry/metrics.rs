@@ -10,6 +10,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
+use strum::VariantArray;
 
 /// Content type of the exposition.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -28,7 +29,7 @@ pub enum Kind {
 }
 
 /// How an object stands.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue, VariantArray)]
 pub enum Standing {
     /// All is as it should be.
     Ready,
@@ -36,11 +37,6 @@ pub enum Standing {
     Pending,
     /// It goes no further unless somebody changes something, or was looked at in vain again and again.
     Stalled,
-}
-
-impl Standing {
-    /// All of them.
-    pub const ALL: [Self; 3] = [Self::Ready, Self::Pending, Self::Stalled];
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue)]
@@ -159,7 +155,7 @@ impl Metrics {
 
     /// How each object of `kind` stands.
     pub fn objects(&self, kind: Kind, standings: &[Standing]) {
-        for state in Standing::ALL {
+        for &state in Standing::VARIANTS {
             let count = standings.iter().filter(|standing| **standing == state).count();
             let gauge = self.objects.get_or_create(&ObjectLabels { kind, state });
             gauge.set(i64::try_from(count).unwrap_or(i64::MAX));

@@ -17,7 +17,6 @@ use super::resources::unowned::{self, untrack_patch};
 use super::resources::{self, metadata, secrets, tls};
 use crate::certificates::Authority;
 use crate::error::{Error, with_causes};
-use crate::hex;
 use crate::names::{FIELD_MANAGER, Names};
 use crate::node_client::courier::CA;
 use crate::runtime::context::Context;
@@ -173,7 +172,7 @@ impl Secrets {
     async fn make_token(&self, observed: &Observed) -> Result<(), Error> {
         let mut bytes = [0; TOKEN_BYTES];
         getrandom::fill(&mut bytes).map_err(|_| Error::Randomness)?;
-        let token = hex::encode(&bytes);
+        let token = hex::encode(bytes);
         let stamp_keys = json!(observed.stamp_key.iter().flatten().collect::<Vec<_>>());
         let entries = vec![
             (TOKEN.to_owned(), token),

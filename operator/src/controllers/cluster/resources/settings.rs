@@ -14,7 +14,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use serde_json::{Value, json};
 
 use super::convert::convert;
-use crate::hex;
 
 /// Annotation of a pod: digest of the settings that it was made with.
 pub(crate) const SETTINGS: &str = "confman.io/settings";
