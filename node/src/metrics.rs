@@ -21,13 +21,13 @@ use confman_api::problem::ProblemType;
 use confman_core::audit::AuditAction;
 use confman_core::ids::Timestamp;
 use confman_core::webhook::DeliveryResult;
+use confman_replication::write::{Answered, ProposeError};
 use prometheus_client::registry::Registry;
 
 pub(crate) use self::http::taken;
 use self::register::Register;
 pub use self::register::Row;
 use crate::http::App;
-use crate::propose::{Answered, ProposeError};
 
 /// Content type of the exposition.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";

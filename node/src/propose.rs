@@ -4,17 +4,17 @@
 mod append;
 mod group_commit;
 
-use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_api::limits;
 use confman_core::idempotency::Idempotency;
-use confman_core::ids::LogPosition;
-use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, Proposal};
+use confman_replication::leader::Leader;
+pub use confman_replication::write::{Answered, ProposeError};
+use confman_replication::write::{Attempt, Next, Retries};
 use confman_store::types::NodeId;
-use confman_store::{Answer, EncodedProposal, Member, StoreStats, Verdict};
+use confman_store::{EncodedProposal, Member, StoreStats};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use openraft::async_runtime::WatchReceiver as _;
@@ -29,15 +29,10 @@ use crate::clock::{Clock, now};
 use crate::http::trace::{Trace, traceparent};
 use crate::judge::Judge;
 use crate::metrics::Metrics;
-use crate::raft::forward::{Forwarded, Forwarder};
+use crate::raft::forward::{Forwarded, Forwarder, timeouts};
 use crate::raft::{Raft, leadership};
 use crate::room::Room;
 use crate::spans::Span;
-
-/// How often a write looks for a leader while there is none; a change of leadership is seen at once.
-const LEADER_POLL: Duration = Duration::from_millis(50);
-/// Bound of the pause before a change is judged again, in milliseconds. It begins at 1 and doubles up to this.
-const LONGEST_BACKOFF_MS: u64 = 512;
 
 /// On whose behalf a command is offered.
 #[derive(Clone, Debug)]
@@ -48,81 +43,6 @@ pub struct Origin {
     pub trace_id: Option<String>,
     /// What tells a repeat of the call from another one.
     pub idempotency: Option<Idempotency>,
-}
-
-/// Why a write has no verdict.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ProposeError {
-    /// Nothing was written: no leader within [`limits::LEADER_WAIT`].
-    #[error("the cluster has no leader; nothing was written")]
-    NoLeader,
-    /// Nothing was written: [`limits::WRITES`] writes wait already, or too many bytes of them.
-    #[error("too many writes wait for their commit already; nothing was written")]
-    Overloaded,
-    /// Nothing was written: the volume of the leader, or of so many others that no majority has room, is almost full.
-    #[error("the volumes of the nodes are almost full; nothing was written")]
-    StorageFull,
-    /// Nothing was written: the leader does not accept the caller's credential.
-    #[error("the leader does not accept the credential: {0}; nothing was written")]
-    Unauthorized(String),
-    /// It may or may not have been written.
-    #[error("it is not known whether the write happened: {0}")]
-    OutcomeUnknown(String),
-}
-
-/// What came of one try to write.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Attempt {
-    /// Committed and applied.
-    Answered(Answer),
-    /// Certainly not written; another try is safe.
-    NotLeader,
-    /// Certainly not written; the leader is busy.
-    Overloaded,
-    /// Certainly not written; the volume is almost full.
-    StorageFull,
-    /// Certainly not written; the leader does not accept the credential.
-    Unauthorized(String),
-    /// May be written; another try is not safe.
-    Unknown(String),
-}
-
-impl Attempt {
-    /// Index of the entry, if what the schemas looked at had moved by then: another look is due.
-    fn outdated_at(&self) -> Option<u64> {
-        let Self::Answered(answer) = self else {
-            return None;
-        };
-        matches!(answer.verdict, Some(Err(Rejection::VerdictOutdated))).then_some(answer.position.index)
-    }
-
-    /// What the caller is told if there is no other try.
-    fn answer(self) -> Result<Answered, ProposeError> {
-        match self {
-            Self::Answered(Answer {
-                position,
-                verdict: Some(verdict),
-            }) => Ok(Answered { position, verdict }),
-            // Entries without a proposal have no verdict, and this one had a proposal.
-            Self::Answered(Answer { verdict: None, .. }) => {
-                Err(ProposeError::OutcomeUnknown("the entry has no verdict".to_owned()))
-            }
-            Self::NotLeader => Err(ProposeError::NoLeader),
-            Self::Overloaded => Err(ProposeError::Overloaded),
-            Self::StorageFull => Err(ProposeError::StorageFull),
-            Self::Unauthorized(detail) => Err(ProposeError::Unauthorized(detail)),
-            Self::Unknown(detail) => Err(ProposeError::OutcomeUnknown(detail)),
-        }
-    }
-}
-
-/// A committed command: where it stands, and what the rules said.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answered {
-    /// Position of its entry.
-    pub position: LogPosition,
-    /// Accepted or refused.
-    pub verdict: Verdict,
 }
 
 /// Offers commands to the log. Cheap to clone.
@@ -155,13 +75,6 @@ pub struct Checks {
     pub clock: Clock,
     /// How much waits for the disk.
     pub stats: StoreStats,
-}
-
-/// Where the leader is.
-enum Leader {
-    Here,
-    There(NodeId, Member),
-    Unknown,
 }
 
 impl Proposer {
@@ -222,9 +135,10 @@ impl Proposer {
             command,
         };
         let began = Instant::now();
-        let (mut looking_since, mut backoff_ms) = (began, 1);
+        let mut retries = Retries::new(timeouts());
         loop {
-            let attempt = match self.leader() {
+            let leader = Leader::for_write(&self.inner.raft.server_metrics().borrow_watched());
+            let attempt = match leader {
                 Leader::Here => self.append(proposal.clone(), span.clone()).await,
                 Leader::There(id, member) => {
                     let forwarded = Forwarded {
@@ -236,18 +150,10 @@ impl Proposer {
                 }
                 Leader::Unknown => Attempt::NotLeader,
             };
-            if let Some(index) = attempt.outdated_at()
-                && began.elapsed() < limits::WRITE_TIME.time()
-            {
-                // Of those who were judged by one state only the first wins. Their places in the log spread the others out.
-                let jitter = BuildHasherDefault::<DefaultHasher>::new().hash_one(index);
-                sleep(Duration::from_millis(jitter % backoff_ms)).await;
-                looking_since = Instant::now();
-                backoff_ms = LONGEST_BACKOFF_MS.min(2 * backoff_ms);
-            } else if attempt == Attempt::NotLeader && looking_since.elapsed() < limits::LEADER_WAIT.time() {
-                self.leadership_change(LEADER_POLL).await;
-            } else {
-                return attempt.answer();
+            match retries.after(&attempt, began.elapsed()) {
+                Next::Backoff(pause) => sleep(pause).await,
+                Next::AwaitLeader(limit) => self.leadership_change(limit).await,
+                Next::Finish => return attempt.answer(),
             }
         }
     }
@@ -301,19 +207,6 @@ impl Proposer {
         let attempt = self.inner.forwarder.send(id, member, write, is_replaced).await;
         self.inner.metrics.forwarded(started.elapsed());
         attempt
-    }
-
-    fn leader(&self) -> Leader {
-        let metrics = self.inner.raft.server_metrics();
-        let metrics = metrics.borrow_watched();
-        match metrics.current_leader {
-            Some(id) if id == metrics.id => Leader::Here,
-            Some(id) => match metrics.membership_config.membership().get_node(&id) {
-                Some(member) => Leader::There(id, member.clone()),
-                None => Leader::Unknown,
-            },
-            None => Leader::Unknown,
-        }
     }
 
     /// Returns when leadership changes, or after `limit`.

@@ -15,15 +15,15 @@ pub mod peers;
 pub mod report;
 pub mod senders;
 pub mod server;
-pub mod settings;
 pub mod snapshots;
 pub mod status;
 pub mod upgrade;
 pub mod wire;
 
+#[doc(hidden)]
+pub use confman_replication::settings;
+pub use confman_replication::settings::{Pace, SettingsError, config};
 use confman_store::{StateMachine, TypeConfig};
-
-pub use self::settings::{Pace, SettingsError, config};
 
 /// Generated clients and servers of the peers' service.
 #[allow(

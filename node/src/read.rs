@@ -4,23 +4,19 @@ use std::time::Duration;
 
 use confman_api::limits;
 use confman_api::reading::Consistency;
+use confman_replication::leader::{Leader, retry_after};
+use confman_replication::read::{INDEX_TIMEOUT, POLICY, can_serve};
 use confman_store::StateReader;
+use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver as _;
-use openraft::{Instant as _, ReadPolicy};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::raft::Raft;
 use crate::raft::freshness::Freshness;
-use crate::raft::leadership::leader;
 use crate::raft::peers::Peers;
 use crate::raft::wire::Frame;
-
-/// How long one question for the read index may take.
-const READ_INDEX_TIMEOUT: Duration = Duration::from_secs(2);
-/// How often a read looks for a leader while there is none.
-const LEADER_POLL: Duration = Duration::from_millis(50);
 
 /// Why a read cannot be served as fresh as asked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -174,16 +170,14 @@ impl Reader {
 
     /// An index that everything acknowledged before this call is at or below. Never reused for another read.
     async fn read_index(&self) -> Result<u64, ReadError> {
-        let give_up = Instant::now() + limits::LEADER_WAIT.time();
+        let began = Instant::now();
         loop {
-            match self.ask_leader().await {
-                Some(index) => return Ok(index),
-                None if Instant::now() >= give_up => return Err(ReadError::NoLeader),
-                None => {
-                    let mut metrics = self.raft.server_metrics();
-                    let _ = timeout(LEADER_POLL, metrics.changed()).await;
-                }
+            if let Some(index) = self.ask_leader().await {
+                return Ok(index);
             }
+            let pause = retry_after(began.elapsed(), limits::LEADER_WAIT.time()).ok_or(ReadError::NoLeader)?;
+            let mut metrics = self.raft.server_metrics();
+            let _ = timeout(pause, metrics.changed()).await;
         }
     }
 
@@ -196,7 +190,7 @@ impl Reader {
     /// Waits until `index` is applied here.
     async fn applied(&self, index: u64) -> Result<(), ReadError> {
         let reached = |position: &Option<confman_core::ids::LogPosition>| {
-            position.is_some_and(|position| position.index >= index) || index == 0
+            can_serve(position.map(|position| position.index), index)
         };
         if reached(&self.state.applied()) {
             return Ok(());
@@ -212,7 +206,7 @@ impl Reader {
 
 /// The leader's own read index, which a round of heartbeats confirms.
 async fn own_read_index(raft: &Raft) -> Option<u64> {
-    let linearizer = timeout(READ_INDEX_TIMEOUT, raft.get_read_linearizer(ReadPolicy::ReadIndex));
+    let linearizer = timeout(INDEX_TIMEOUT, raft.get_read_linearizer(POLICY));
     let linearizer = linearizer.await.ok()?.ok()?;
     Some(linearizer.read_log_id().index())
 }
@@ -243,12 +237,13 @@ async fn answer_questions(
 }
 
 async fn leaders_read_index(raft: &Raft, peers: &Peers) -> Option<u64> {
-    let (id, member) = leader(raft)?;
-    if id == peers.speaker().node_id {
-        return own_read_index(raft).await;
-    }
-    let mut clients = peers.member(id, &member)?;
-    let answer = timeout(READ_INDEX_TIMEOUT, clients.control.read_index(Frame::default()));
+    let leader = Leader::for_read(&raft.server_metrics().borrow_watched());
+    let mut clients = match leader {
+        Leader::Here => return own_read_index(raft).await,
+        Leader::There(id, member) => peers.member(id, &member)?,
+        Leader::Unknown => return None,
+    };
+    let answer = timeout(INDEX_TIMEOUT, clients.control.read_index(Frame::default()));
     let frame = answer.await.ok()?.ok()?.into_inner();
     let log_id = confman_store::codec::wire::decode_log_id(frame.body).ok()?;
     Some(log_id.index)

@@ -45,6 +45,13 @@ impl Process {
     pub fn metrics(&self) -> RaftMetrics<TypeConfig> {
         self.raft.metrics().borrow_watched().clone()
     }
+
+    /// Returns when leadership changes, or after `limit`.
+    pub(crate) async fn leadership_change(&self, limit: Duration) {
+        let mut metrics = self.raft.server_metrics();
+        // Either way the caller retries.
+        let _ = runtime::timeout(limit, metrics.changed()).await;
+    }
 }
 
 /// Where a member runs: an address that stays, and a volume.

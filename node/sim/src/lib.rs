@@ -11,10 +11,11 @@ pub mod reader;
 pub mod record;
 pub mod run;
 pub mod runtime;
-#[path = "../../src/raft/settings.rs"]
-pub mod settings;
 pub mod state;
 pub mod types;
 pub mod upkeep;
 pub mod volume;
 pub mod writer;
+
+#[doc(hidden)]
+pub use confman_replication::settings;

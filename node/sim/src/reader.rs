@@ -6,17 +6,19 @@ use std::time::Duration;
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
-use openraft::ReadPolicy;
+use confman_replication::leader::{Leader, retry_after};
+use confman_replication::read::{INDEX_TIMEOUT, POLICY, can_serve};
+use openraft::RaftMetrics;
+use openraft::async_runtime::WatchReceiver as _;
 
 use crate::cluster::{Cluster, Process};
 use crate::network::Route;
 use crate::planted::{Mistake, is_planted};
-use crate::runtime::timeout;
+use crate::runtime::{now, timeout};
 use crate::state::StoredState;
-use crate::types::NodeId;
+use crate::types::{NodeId, TypeConfig};
+use crate::writer::TIMEOUTS;
 
-/// How long one question for the read index may take.
-const READ_INDEX_LIMIT: Duration = Duration::from_secs(2);
 /// How long a read waits for its index.
 const INDEX_WAIT: Duration = Duration::from_secs(2);
 
@@ -67,7 +69,8 @@ pub async fn read(cluster: &Cluster, process: &Process, place: &Place, freshness
         Freshness::Linearizable => {
             let index = read_index(cluster, process).await?;
             let wait = process.raft.wait(Some(INDEX_WAIT));
-            wait.applied_index_at_least(Some(index), "a read").await.ok()?;
+            let applied = |metrics: &RaftMetrics<TypeConfig>| can_serve(metrics.last_applied.map(|at| at.index), index);
+            wait.metrics(applied, "a read").await.ok()?;
         }
     }
     let state = Arc::clone(&process.state);
@@ -81,14 +84,22 @@ async fn read_index(cluster: &Cluster, process: &Process) -> Option<u64> {
     {
         return Some(index);
     }
-    let leader = process.metrics().current_leader?;
-    let index = if leader == process.id {
-        own_read_index(process).await
-    } else {
-        ask_leader(cluster, process.id, leader).await
-    };
-    *process.last_read_index.lock() = index;
-    index
+    let began = now();
+    loop {
+        let leader = Leader::for_read(&process.raft.server_metrics().borrow_watched());
+        let index = match leader {
+            Leader::Here => own_read_index(process).await,
+            Leader::There(leader, _) => ask_leader(cluster, process.id, leader).await,
+            Leader::Unknown => None,
+        };
+        if index.is_some() {
+            *process.last_read_index.lock() = index;
+            return index;
+        }
+        process
+            .leadership_change(retry_after(now() - began, TIMEOUTS.leader_wait)?)
+            .await;
+    }
 }
 
 async fn ask_leader(cluster: &Cluster, from: NodeId, leader: NodeId) -> Option<u64> {
@@ -98,7 +109,7 @@ async fn ask_leader(cluster: &Cluster, from: NodeId, leader: NodeId) -> Option<u
         may_repeat: false,
     };
     let handle = |process: Process| async move { own_read_index(&process).await };
-    cluster.call(route, READ_INDEX_LIMIT, handle).await.ok()?
+    cluster.call(route, INDEX_TIMEOUT, handle).await.ok()?
 }
 
 /// The read index of a leader.
@@ -106,8 +117,8 @@ async fn own_read_index(process: &Process) -> Option<u64> {
     if is_planted(Mistake::LeaderReadsAlone) && process.raft.is_leader() {
         return Some(0);
     }
-    let linearizer = process.raft.get_read_linearizer(ReadPolicy::ReadIndex);
-    let linearizer = timeout(READ_INDEX_LIMIT, linearizer);
+    let linearizer = process.raft.get_read_linearizer(POLICY);
+    let linearizer = timeout(INDEX_TIMEOUT, linearizer);
     let linearizer = linearizer.await.ok()?.ok()?;
     Some(linearizer.read_log_id().index())
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use confman_replication::settings;
 use rand::RngExt as _;
 
 use crate::clients::{Client, setup};
@@ -12,7 +13,6 @@ use crate::faults::{Faults, mend};
 use crate::invariants::{Ending, Violation};
 use crate::record::{Event, Record};
 use crate::runtime::{self, Owner, kill, new_owner, now, sleep, spawn_for, take_panics};
-use crate::settings;
 use crate::state::StoredState;
 
 /// Clients at once.

@@ -1,22 +1,18 @@
-//! What the leader does for the membership by itself: the node's own plan, compiled from the node's own file, carried out in
-//! the simulation.
+//! Membership changes: the node's decisions, carried out in the simulation.
 
-#[path = "../../src/raft/membership/plan.rs"]
-mod plan;
+use std::collections::BTreeSet;
 
-use std::time::Duration;
-
-use openraft::{ChangeMembers, Instant as _, Precondition};
+use confman_replication::membership::{
+    self as plan, Admission, CHANGE_TIMEOUT, INTERVAL, QUORUM_WAIT, Removal, Replacement, Step,
+};
+use confman_replication::progress::has_quorum;
+use openraft::ChangeMembers;
 
 use crate::cluster::{Cluster, Process};
-use crate::runtime::{sleep, timeout};
+use crate::runtime::{now, sleep, timeout};
 use crate::types::{LogId, Member, NodeId};
-use plan::{Seen, Step, View};
 
-/// How often the leader looks at the membership.
-const INTERVAL: Duration = Duration::from_secs(1);
-/// How long a change may take.
-const CHANGE_LIMIT: Duration = Duration::from_secs(10);
+type View = plan::View<LogId>;
 
 /// Looks after the membership while `process` leads.
 pub(crate) async fn tend(cluster: Cluster, process: Process) {
@@ -40,12 +36,8 @@ async fn step(cluster: &Cluster, process: &Process, view: &View) {
             submit(process, view, ChangeMembers::RemoveNodes([learner].into())).await;
         }
         Step::Promote { learner, voters } => {
-            let answering = voters.iter().filter(|id| view.answers(**id)).count();
-            if answering * 2 <= voters.len() {
-                return;
-            }
             let replaced = view.voters().iter().any(|id| !voters.contains(id));
-            if submit(process, view, ChangeMembers::ReplaceAllVoters(voters)).await {
+            if change_voters(process, view, voters).await {
                 process.record.count("learners promoted");
                 process.record.count_many("lost volumes replaced", u64::from(replaced));
                 debug_assert!(view.members.contains_key(&learner));
@@ -53,16 +45,13 @@ async fn step(cluster: &Cluster, process: &Process, view: &View) {
         }
         Step::AskSilent { members } => {
             for (id, address) in members {
-                let Some((found, true)) = cluster.who_is_at(&address) else {
+                let Some((found, is_empty)) = cluster.who_is_at(&address) else {
                     continue;
                 };
-                if found == id || view.members.contains_key(&found) {
-                    continue;
-                }
-                let change = if view.voters().contains(&id) {
-                    ChangeMembers::AddNodes([(found, Member { address })].into())
-                } else {
-                    ChangeMembers::RemoveNodes([id].into())
+                let change = match view.replacement(id, found, is_empty) {
+                    Replacement::Member | Replacement::NotEmpty => continue,
+                    Replacement::AddLearner => ChangeMembers::AddNodes([(found, Member { address })].into()),
+                    Replacement::RemoveLost => ChangeMembers::RemoveNodes([id].into()),
                 };
                 submit(process, view, change).await;
                 return;
@@ -73,7 +62,8 @@ async fn step(cluster: &Cluster, process: &Process, view: &View) {
 
 /// Lets `id` at `address` join as a learner, if `process` leads and nobody else joins.
 pub(crate) async fn add(process: &Process, id: NodeId, address: &str) -> bool {
-    let Some(view) = view(process).filter(|view| view.learners().next().is_none()) else {
+    let Some(view) = view(process).filter(|view| view.admission(id, address, true, usize::MAX) == Admission::Add)
+    else {
         return false;
     };
     let address = address.to_owned();
@@ -87,49 +77,33 @@ pub(crate) async fn add(process: &Process, id: NodeId, address: &str) -> bool {
 
 /// Ends the membership of `id`, if `process` leads and the others have a majority that answers.
 pub(crate) async fn remove(process: &Process, id: NodeId) -> bool {
-    let Some(view) = view(process).filter(|view| view.configs.len() == 1 && view.own != id) else {
+    let Some(view) = view(process).filter(|view| view.configs.len() == 1) else {
         return false;
     };
-    let mut voters = view.voters();
-    voters.remove(&id);
-    let answering = voters.iter().filter(|voter| view.answers(**voter)).count();
-    answering * 2 > voters.len() && submit(process, &view, ChangeMembers::ReplaceAllVoters(voters)).await
+    match view.removal(id) {
+        Removal::NotFound | Removal::Leader(_) => false,
+        Removal::Learner => submit(process, &view, ChangeMembers::RemoveNodes([id].into())).await,
+        Removal::Voter(voters) => change_voters(process, &view, voters).await,
+    }
 }
 
 /// The membership as the leader sees it; none if this process does not lead.
 fn view(process: &Process) -> Option<View> {
-    let metrics = process.metrics();
-    if !metrics.state.is_leader() {
-        return None;
-    }
-    let seen = |(id, member): (&NodeId, &Member)| {
-        let matched = metrics
-            .replication
-            .as_ref()
-            .and_then(|matched| matched.get(id).copied());
-        let heard = metrics.heartbeat.as_ref().and_then(|heard| heard.get(id).copied());
-        let seen = Seen {
-            address: member.address.clone(),
-            matched: matched.flatten().map(|log_id| log_id.index),
-            heard: heard.flatten().map(|at| at.elapsed()),
-        };
-        (*id, seen)
-    };
-    let membership = metrics.membership_config.membership();
-    Some(View {
-        own: metrics.id,
-        log_id: *metrics.membership_config.log_id(),
-        configs: membership.get_joint_config().clone(),
-        members: membership.nodes().map(seen).collect(),
-        last_log_index: metrics.last_log_index.unwrap_or(0),
-    })
+    plan::view(&process.metrics(), |member| member.address.clone())
+}
+
+/// Changes the voters if a majority of the new ones answers a heartbeat.
+async fn change_voters(process: &Process, view: &View, voters: BTreeSet<NodeId>) -> bool {
+    let (asked, wait) = (now(), process.raft.wait(Some(QUORUM_WAIT)));
+    let quorum = wait.metrics(|metrics| has_quorum(metrics, &voters, now() - asked), "a quorum");
+    let has_answered = process.raft.trigger().heartbeat().await.is_ok() && quorum.await.is_ok();
+    has_answered && submit(process, view, ChangeMembers::ReplaceAllVoters(voters)).await
 }
 
 /// Changes the membership, if it still is the one that was looked at.
 async fn submit(process: &Process, view: &View, change: ChangeMembers<NodeId, Member>) -> bool {
-    let unchanged = Precondition::LastMembershipLogId {
-        last_membership_log_id: view.log_id,
-    };
-    let change = process.raft.change_membership_if(change, false, [unchanged]);
-    matches!(timeout(CHANGE_LIMIT, change).await, Ok(Ok(_)))
+    let change = process
+        .raft
+        .change_membership_if(change, false, [plan::unchanged(view)]);
+    matches!(timeout(CHANGE_TIMEOUT, change).await, Ok(Ok(_)))
 }

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use confman_api::limits;
 use confman_core::audit::AuditAction;
+use confman_replication::write::{Answered, ProposeError};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 
 use super::register::{Counters, Latencies, Level, Register, set};
-use crate::propose::{Answered, ProposeError};
 
 /// Longest name of a variant that becomes a label.
 const NAME_BYTES: usize = 64;

@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 use confman_api::limits;
 use confman_core::causes::with_causes;
 use confman_core::proposal::Proposal;
-use confman_store::{Answer, EncodedProposal};
+use confman_replication::write::Attempt;
+use confman_store::EncodedProposal;
 use futures::FutureExt as _;
 use futures::future::Either;
 use tokio::time::{timeout, timeout_at};
 
-use super::{Attempt, Checks, Proposer};
+use super::{Checks, Proposer};
 use crate::judge::{Judge, JudgeError};
 use crate::raft::handover::is_disk_behind;
 use crate::spans::Span;
@@ -101,10 +102,7 @@ impl Proposer {
         match judged {
             Ok(()) => Ok(()),
             Err(JudgeError::TakesLong) => Err(Unjudged::TakesLong),
-            Err(JudgeError::Refused(rejection)) => Err(Attempt::Answered(Answer {
-                position: judge.applied(),
-                verdict: Some(Err(rejection)),
-            }))?,
+            Err(JudgeError::Refused(rejection)) => Err(Attempt::applied(judge.applied(), Some(Err(rejection))))?,
             Err(error @ (JudgeError::State(_) | JudgeError::Secret(_))) => {
                 tracing::error!(error = with_causes(&error), "a command cannot be judged");
                 Err(Attempt::Unknown(error.to_string()))?

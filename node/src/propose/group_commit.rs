@@ -2,14 +2,12 @@
 //! busier a leader is, the fewer syncs, messages and wake-ups each write costs, and a lone write waits for nobody.
 
 use confman_api::limits;
-use confman_store::{EncodedProposal, TypeConfig};
+use confman_replication::write::Attempt;
+use confman_store::{Answer, EncodedProposal};
 use futures::{StreamExt as _, TryFutureExt as _};
-use openraft::errors::{ClientWriteError, Fatal};
-use openraft::raft::WriteResult;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use super::Attempt;
 use crate::raft::Raft;
 
 /// A write that waits for its group.
@@ -71,16 +69,10 @@ async fn commit(raft: Raft, group: Vec<Offered>) {
         let Some(result) = results.next().await else {
             return;
         };
+        let attempt = Attempt::of(result, |Answer { position, verdict }| {
+            Attempt::applied(position, verdict)
+        });
         // Whoever has given up needs no answer.
-        let _ = answer.send(attempt(result));
-    }
-}
-
-fn attempt(result: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>) -> Attempt {
-    match result {
-        Ok(Ok(response)) => Attempt::Answered(response.response),
-        Ok(Err(ClientWriteError::ForwardToLeader(_))) => Attempt::NotLeader,
-        Ok(Err(error)) => Attempt::Unknown(error.to_string()),
-        Err(fatal) => Attempt::Unknown(fatal.to_string()),
+        let _ = answer.send(attempt);
     }
 }

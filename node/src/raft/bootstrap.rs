@@ -15,6 +15,7 @@ use confman_core::cluster::ClusterRecord;
 use confman_core::ids::ClusterId;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, InitialiseCluster};
+use confman_replication::progress::matched_index;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use confman_store::types::NodeId;
 use confman_store::{IdentityFile, Member, StateReader};
@@ -29,7 +30,6 @@ use tonic::{Request, Response, Status};
 use super::Raft;
 use super::peers::Peers;
 use super::service::bootstrap_client::BootstrapClient;
-use super::status::matched_index;
 use super::wire::{CallHeaders, Frame, HelloRequest, HelloResponse};
 use crate::propose::{Answered, Origin, ProposeError, Proposer};
 

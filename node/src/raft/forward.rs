@@ -6,10 +6,10 @@ mod serve;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use bytes::Bytes;
 use confman_api::limits;
+use confman_replication::write::{Attempt, FORWARD_GRACE, Forwarding, Timeouts};
 use confman_store::Member;
 use confman_store::types::NodeId;
 use parking_lot::Mutex;
@@ -19,15 +19,16 @@ use tokio_util::task::TaskTracker;
 
 use super::peers::Peers;
 use crate::auth::credential::Credential;
-use crate::propose::Attempt;
 
 pub(crate) use serve::{Leader, serve};
 
-/// The leader gives up a write by itself; this is for a leader that does not answer at all.
-const MARGIN: Duration = Duration::from_secs(2);
-
-/// How long a leader may still answer after another one is known.
-const GRACE: Duration = Duration::from_millis(500);
+/// The documented limits of a write.
+pub(crate) fn timeouts() -> Timeouts {
+    Timeouts {
+        leader_wait: limits::LEADER_WAIT.time(),
+        commit: limits::WRITE_TIME.time(),
+    }
+}
 
 /// A write for the leader.
 pub(crate) struct Forwarded {
@@ -91,20 +92,15 @@ impl Forwarder {
         if lane.send(job).await.is_err() {
             return Attempt::NotLeader;
         }
-        let limit = limits::WRITE_TIME.time() + MARGIN;
-        let (mut waited, mut was_replaced) = (Duration::ZERO, false);
-        while waited < limit {
-            match tokio::time::timeout(GRACE, &mut wait).await {
-                Ok(Ok(attempt)) => return attempt,
-                Ok(Err(_)) => return Attempt::Unknown("the node is stopping".to_owned()),
-                Err(_) if is_replaced() && !is_taken.swap(true, Ordering::Relaxed) => return Attempt::NotLeader,
-                Err(_) if was_replaced => {
-                    return Attempt::Unknown("the leader was replaced before it answered".to_owned());
-                }
-                Err(_) => (waited, was_replaced) = (waited + GRACE, is_replaced()),
+        let mut forwarding = Forwarding::new(timeouts());
+        loop {
+            if let Ok(answer) = tokio::time::timeout(FORWARD_GRACE, &mut wait).await {
+                return answer.unwrap_or_else(|_| Attempt::Unknown("the node is stopping".to_owned()));
+            }
+            if let Some(attempt) = forwarding.tick(is_replaced(), || !is_taken.swap(true, Ordering::Relaxed)) {
+                return attempt;
             }
         }
-        Attempt::Unknown(format!("the leader did not answer within {} ms", limit.as_millis()))
     }
 
     fn lane(&self, id: NodeId, member: &Member) -> Option<mpsc::Sender<Job>> {

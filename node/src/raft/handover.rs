@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use confman_replication::progress::{heard_ago, matched_index};
 use confman_store::types::NodeId;
 use confman_store::{StoreStats, TypeConfig};
 use openraft::RaftMetrics;
@@ -12,7 +13,6 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use super::Raft;
-use super::status::{heard_ago, matched_index};
 
 /// Once asked for, a handover cannot be taken back; after this long the node stops without it.
 const WATCHDOG: Duration = Duration::from_secs(3);

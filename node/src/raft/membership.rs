@@ -8,7 +8,6 @@
 //! counts in no set of voters but those before its end, and a majority of those needs another member that knows of the end.
 
 mod error;
-mod plan;
 mod upkeep;
 
 use std::collections::BTreeSet;
@@ -18,34 +17,31 @@ use std::time::Duration;
 use bytes::Bytes;
 use confman_api::limits;
 use confman_core::principal::Principal;
+use confman_replication::leader::retry_after;
+use confman_replication::membership::{self as plan, Admission, CHANGE_TIMEOUT, QUORUM_WAIT, Removal, Step};
+use confman_replication::progress::has_quorum;
 use confman_store::types::{LogId, NodeId};
 use confman_store::{Member, StateReader, TypeConfig};
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::{Fatal, RaftError};
-use openraft::{ChangeMembers, Precondition, RaftMetrics};
+use openraft::{ChangeMembers, RaftMetrics};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tonic::Status;
 
 pub use self::error::{Changed, MembershipError};
 use self::error::{from_status, refused};
-use self::plan::{Seen, Step, View};
 use super::Raft;
 use super::bootstrap::ask_who;
 use super::handover;
 use super::leadership::{is_member, leader};
 use super::peers::Peers;
-use super::status::{heard_ago, matched_index};
 use super::wire::{Frame, HelloResponse, MembershipAsk, MembershipRequest, MembershipResponse};
 
-/// How long the voters of a change have to answer before it is begun.
-const QUORUM_WAIT: Duration = Duration::from_secs(2);
-/// How long one change may take; it needs two rounds of the log.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long one node waits for another that changes the membership.
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
-/// Pause between two looks for a leader.
-const LEADER_POLL: Duration = Duration::from_millis(50);
+
+type View = plan::View<LogId>;
 
 /// Changes the membership. Cheap to clone.
 #[derive(Clone)]
@@ -81,16 +77,16 @@ impl Membership {
     /// that is gone is not found.
     pub async fn change(&self, ask: &MembershipAsk, by: &Principal) -> Result<Changed, MembershipError> {
         let by = by.to_string();
-        let give_up = Instant::now() + limits::LEADER_WAIT.time();
+        let began = Instant::now();
         loop {
             let tried = match leader(&self.inner.raft) {
                 Some((id, _)) if id == *self.inner.raft.node_id() => self.change_here(ask, &by).await,
                 Some((id, member)) => self.change_there(id, &member, ask, &by).await,
                 None => Err(MembershipError::NoLeader),
             };
-            match tried {
-                Err(MembershipError::NoLeader) if Instant::now() < give_up => tokio::time::sleep(LEADER_POLL).await,
-                tried => return tried,
+            match (tried, retry_after(began.elapsed(), limits::LEADER_WAIT.time())) {
+                (Err(MembershipError::NoLeader), Some(pause)) => tokio::time::sleep(pause).await,
+                (tried, _) => return tried,
             }
         }
     }
@@ -140,35 +136,12 @@ impl Membership {
         let found = self.who_is_at(address).await;
         let found = found.map_err(|reason| MembershipError::Refused(format!("{address} cannot join: {reason}")))?;
         let id = found.node_id;
-        if view.voters().contains(&id) {
-            return Ok(Changed::Voter(id));
+        match view.admission(id, address, found.empty, limits::MEMBERS.value) {
+            Admission::Add => self.add_learner(view, id, address).await,
+            Admission::Voter => Ok(Changed::Voter(id)),
+            Admission::Learner => Ok(Changed::Learner(id)),
+            Admission::Refused(reason) => Err(MembershipError::Refused(reason)),
         }
-        if view.members.contains_key(&id) {
-            return Ok(Changed::Learner(id));
-        }
-        if !found.empty {
-            let detail =
-                format!("{address} cannot join: its volume is that of a node that was a member; empty its data folder");
-            return Err(MembershipError::Refused(detail));
-        }
-        let holder = view.members.iter().find(|(_, seen)| seen.address == address);
-        if let Some((holder, _)) = holder.filter(|(holder, _)| view.answers(**holder)) {
-            let detail = format!("{address} cannot join: node {holder} has this address, and it answers");
-            return Err(MembershipError::Refused(detail));
-        }
-        if holder.is_none() && view.members.len() >= limits::MEMBERS.value {
-            let detail = format!("a cluster has at most {} members", limits::MEMBERS.value);
-            return Err(MembershipError::Refused(detail));
-        }
-        if let Some((joins, _)) = view.learners().next() {
-            let detail = if view.answers(joins) {
-                format!("node {joins} is joining; one joins at a time, so ask again when it votes")
-            } else {
-                format!("node {joins} is joining and does not answer; start it again, or remove it, and then ask again")
-            };
-            return Err(MembershipError::Refused(detail));
-        }
-        self.add_learner(view, id, address).await
     }
 
     async fn add_learner(&self, view: &View, id: NodeId, address: &str) -> Result<Changed, MembershipError> {
@@ -182,21 +155,21 @@ impl Membership {
     }
 
     async fn remove(&self, view: &View, id: NodeId) -> Result<Changed, MembershipError> {
-        if !view.members.contains_key(&id) {
-            return Err(MembershipError::NotFound(id));
-        }
-        let mut voters = view.voters();
-        if !voters.remove(&id) {
-            self.submit(view, ChangeMembers::RemoveNodes([id].into())).await?;
-            return Ok(Changed::Removed(id));
-        }
-        self.check_quorum(&voters).await?;
-        if id == view.own {
-            // It goes by the hand of its successor, so that writers wait for a message and not for an election.
-            self.give_away().await?;
-            return Err(MembershipError::NoLeader);
-        }
-        self.submit(view, ChangeMembers::ReplaceAllVoters(voters)).await?;
+        let change = match view.removal(id) {
+            Removal::NotFound => return Err(MembershipError::NotFound(id)),
+            Removal::Learner => ChangeMembers::RemoveNodes([id].into()),
+            Removal::Voter(voters) => {
+                self.check_quorum(&voters).await?;
+                ChangeMembers::ReplaceAllVoters(voters)
+            }
+            Removal::Leader(voters) => {
+                self.check_quorum(&voters).await?;
+                // It goes by the hand of its successor, so that writers wait for a message and not for an election.
+                self.give_away().await?;
+                return Err(MembershipError::NoLeader);
+            }
+        };
+        self.submit(view, change).await?;
         Ok(Changed::Removed(id))
     }
 
@@ -234,18 +207,12 @@ impl Membership {
     /// Refuses a change after which no majority of `voters` answers: it would never end. They are asked now, since what was
     /// heard of a node that has just died says nothing.
     async fn check_quorum(&self, voters: &BTreeSet<NodeId>) -> Result<(), MembershipError> {
-        let (raft, own) = (&self.inner.raft, *self.inner.raft.node_id());
+        let raft = &self.inner.raft;
         let asked = Instant::now();
         let stopped = |error: Fatal<TypeConfig>| MembershipError::Unknown(error.to_string());
         raft.trigger().heartbeat().await.map_err(stopped)?;
-        let has_answered = |metrics: &RaftMetrics<TypeConfig>, id: NodeId| {
-            id == own || heard_ago(metrics, id).is_some_and(|ago| ago <= asked.elapsed())
-        };
         let voters = voters.clone();
-        let majority = move |metrics: &RaftMetrics<TypeConfig>| {
-            let answered = voters.iter().filter(|id| has_answered(metrics, **id)).count();
-            answered > voters.len() / 2
-        };
+        let majority = move |metrics: &RaftMetrics<TypeConfig>| has_quorum(metrics, &voters, asked.elapsed());
         let answered = raft
             .wait(Some(QUORUM_WAIT))
             .metrics(majority, "a majority of the new voters")
@@ -275,33 +242,15 @@ impl Membership {
     /// The membership; none if this node does not lead.
     fn view(&self) -> Option<View> {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
-        if !metrics.state.is_leader() {
-            return None;
-        }
-        let seen = |(id, member): (&NodeId, &Member)| {
-            let seen = Seen {
-                address: member.address.clone(),
-                matched: matched_index(&metrics, *id),
-                heard: heard_ago(&metrics, *id),
-            };
-            (*id, seen)
-        };
-        let membership = metrics.membership_config.membership();
-        Some(View {
-            own: metrics.id,
-            log_id: *metrics.membership_config.log_id(),
-            configs: membership.get_joint_config().clone(),
-            members: membership.nodes().map(seen).collect(),
-            last_log_index: metrics.last_log_index.unwrap_or(0),
-        })
+        plan::view(&metrics, |member| member.address.clone())
     }
 
     /// Changes the membership, if it still is the one that was looked at.
     async fn submit(&self, view: &View, change: ChangeMembers<NodeId, Member>) -> Result<(), MembershipError> {
-        let unchanged = Precondition::LastMembershipLogId {
-            last_membership_log_id: view.log_id,
-        };
-        let change = self.inner.raft.change_membership_if(change, false, [unchanged]);
+        let change = self
+            .inner
+            .raft
+            .change_membership_if(change, false, [plan::unchanged(view)]);
         match tokio::time::timeout(CHANGE_TIMEOUT, change).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(RaftError::APIError(error))) => Err(self.was_begun(view, refused(error))),

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use confman_api::internal::{BackupStatus, MemberRole, MemberStatus, NodeStatus};
 use confman_core::ids::ClusterId;
+use confman_replication::progress::matched_index;
 use confman_store::types::NodeId;
 use confman_store::{StoreStats, TypeConfig};
 use openraft::async_runtime::WatchReceiver as _;
-use openraft::{Instant as _, RaftMetrics, ServerState};
+use openraft::{RaftMetrics, ServerState};
 
 use super::Raft;
 
@@ -78,21 +79,6 @@ pub(super) fn role_of(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> MemberRo
         (false, false, true) => MemberRole::Unknown,
         (false, false, false) => MemberRole::Learner,
     }
-}
-
-/// Time since the member `id` last answered the leader of `metrics`; none if it never did, or this node does not lead.
-pub(super) fn heard_ago(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> Option<Duration> {
-    let at = metrics.heartbeat.as_ref()?.get(&id).copied().flatten()?;
-    Some(at.elapsed())
-}
-
-/// Index up to which the log of `id` is known to be that of the leader of `metrics`; none if this node does not lead.
-pub(super) fn matched_index(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> Option<u64> {
-    let replication = metrics.replication.as_ref()?;
-    if id == metrics.id {
-        return metrics.last_log_index;
-    }
-    replication.get(&id)?.map(|log_id| log_id.index)
 }
 
 /// Why this node should not be sent reads `up` after its start; none if it may. Says nothing about a quorum.

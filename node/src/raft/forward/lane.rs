@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use confman_replication::write::Attempt;
 use confman_store::codec::wire;
 use futures::StreamExt as _;
 use parking_lot::Mutex;
@@ -13,7 +14,6 @@ use tokio_util::sync::CancellationToken;
 use tonic::Streaming;
 
 use super::Job;
-use crate::propose::Attempt;
 use crate::raft::call_error::CallError;
 use crate::raft::peers::Client;
 use crate::raft::wire::{ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame};
@@ -182,7 +182,7 @@ fn attempt(item: ForwardAnswer) -> Attempt {
     let failure = item.failure();
     match (item.answer, failure) {
         (Some(answer), _) => match wire::decode_answer(answer) {
-            Ok(answer) => Attempt::Answered(answer),
+            Ok(answer) => Attempt::applied(answer.position, answer.verdict),
             Err(error) => Attempt::Unknown(error.to_string()),
         },
         (None, ForwardFailure::NotLeader) => Attempt::NotLeader,

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use confman_core::proposal::Proposal;
+use confman_replication::write::{Answered, Attempt};
 use confman_store::codec::wire;
 use confman_store::types::NodeId;
 use confman_store::{Answer, EncodedProposal};
@@ -14,7 +15,7 @@ use tonic::{Status, Streaming};
 
 use crate::auth::authenticator::Authenticator;
 use crate::http::trace;
-use crate::propose::{Attempt, Proposer};
+use crate::propose::Proposer;
 use crate::raft::membership::Membership;
 use crate::raft::wire::{ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame};
 use crate::spans::Span;
@@ -118,7 +119,7 @@ async fn send(answers: &mpsc::Sender<Result<Frame, Status>>, items: Vec<ForwardA
 
 fn item(id: u64, attempt: Attempt) -> ForwardAnswer {
     match attempt {
-        Attempt::Answered(answer) => answered(id, &answer),
+        Attempt::Answered(answer) => answered(id, answer),
         Attempt::NotLeader => failed(id, ForwardFailure::NotLeader, String::new()),
         Attempt::Overloaded => failed(id, ForwardFailure::Overloaded, String::new()),
         Attempt::StorageFull => failed(id, ForwardFailure::StorageFull, String::new()),
@@ -127,10 +128,11 @@ fn item(id: u64, attempt: Attempt) -> ForwardAnswer {
     }
 }
 
-fn answered(id: u64, answer: &Answer) -> ForwardAnswer {
+fn answered(id: u64, Answered { position, verdict }: Answered) -> ForwardAnswer {
+    let verdict = Some(verdict);
     ForwardAnswer {
         id,
-        answer: Some(wire::encode_answer(answer)),
+        answer: Some(wire::encode_answer(&Answer { position, verdict })),
         failure: ForwardFailure::Unspecified.into(),
         detail: String::new(),
     }

@@ -1,20 +1,16 @@
 //! What the leader does for the membership by itself.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
+use confman_replication::membership::{INTERVAL, Replacement, Step};
 use confman_store::types::NodeId;
 use openraft::ChangeMembers;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-use super::plan::{Step, View};
-use super::{Membership, MembershipError};
+use super::{Membership, MembershipError, View};
 use crate::raft::wire::HelloResponse;
-
-/// How often the leader looks at the membership.
-const INTERVAL: Duration = Duration::from_secs(1);
 
 impl Membership {
     /// Looks after the membership while this node leads, until `stop`.
@@ -66,12 +62,14 @@ impl Membership {
             let Ok(found) = self.who_is_at(&address).await else {
                 continue;
             };
-            if found.node_id == id || view.members.contains_key(&found.node_id) {
-                continue;
-            }
-            if !found.empty {
-                self.cannot_take_over(&found, &address);
-                continue;
+            let replacement = view.replacement(id, found.node_id, found.empty);
+            match replacement {
+                Replacement::Member => continue,
+                Replacement::NotEmpty => {
+                    self.cannot_take_over(&found, &address);
+                    continue;
+                }
+                Replacement::AddLearner | Replacement::RemoveLost => {}
             }
             tracing::warn!(
                 lost = id,
@@ -79,7 +77,7 @@ impl Membership {
                 address,
                 "a member has lost its volume"
             );
-            return if view.voters().contains(&id) {
+            return if replacement == Replacement::AddLearner {
                 self.add_learner(view, found.node_id, &address).await.map(drop)
             } else {
                 self.submit(view, ChangeMembers::RemoveNodes([id].into())).await

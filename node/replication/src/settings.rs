@@ -1,5 +1,4 @@
-//! How openraft is set; `docs/adr/0011-elections.md` has the reasons for its times. The simulation compiles this file too, so that it runs
-//! what a node runs.
+//! How openraft is set; `docs/adr/0011-elections.md` has the reasons for its times.
 
 use std::sync::Arc;
 

@@ -1,11 +1,20 @@
-//! What the leader does next for the membership, decided from what it sees; nothing here waits or writes. The simulation
-//! compiles this file too, so that it changes members as a node does.
+//! What the leader does next for the membership, decided from what it sees; nothing here waits or writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{LogId, NodeId};
+use openraft::alias::LogIdOf;
+use openraft::{Precondition, RaftMetrics, RaftTypeConfig};
 
+use crate::NodeId;
+use crate::progress::{heard_ago, matched_index};
+
+/// How often the leader takes the [next step](View::next).
+pub const INTERVAL: Duration = Duration::from_secs(1);
+/// How long the voters of a change have to answer before it is begun.
+pub const QUORUM_WAIT: Duration = Duration::from_secs(2);
+/// How long one change may take; it needs two rounds of the log.
+pub const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A learner that lacks at most this many entries has caught up; under load it never lacks none.
 const CAUGHT_UP: u64 = 1000;
 /// A member that was not heard for this long is asked who is there.
@@ -13,13 +22,13 @@ const SILENT: Duration = Duration::from_secs(5);
 
 /// One member as the leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Seen {
+pub struct Seen {
     /// Where its peers reach it.
-    pub(super) address: String,
+    pub address: String,
     /// Index up to which its log is known to be the leader's.
-    pub(super) matched: Option<u64>,
+    pub matched: Option<u64>,
     /// Time since it last answered; none if it never did.
-    pub(super) heard: Option<Duration>,
+    pub heard: Option<Duration>,
 }
 
 impl Seen {
@@ -30,22 +39,22 @@ impl Seen {
 
 /// The membership as the leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct View {
+pub struct View<LogId> {
     /// This node.
-    pub(super) own: NodeId,
+    pub own: NodeId,
     /// Where in the log the membership was last changed.
-    pub(super) log_id: Option<LogId>,
+    pub log_id: Option<LogId>,
     /// The sets of voters: one, or two while a change is between them.
-    pub(super) configs: Vec<BTreeSet<NodeId>>,
+    pub configs: Vec<BTreeSet<NodeId>>,
     /// Every member, learners too.
-    pub(super) members: BTreeMap<NodeId, Seen>,
+    pub members: BTreeMap<NodeId, Seen>,
     /// Index of the last entry of the leader's log.
-    pub(super) last_log_index: u64,
+    pub last_log_index: u64,
 }
 
 /// What to do next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub enum Step {
     /// Nothing.
     Rest,
     /// Finish a change that an earlier leader left between two sets of voters.
@@ -72,26 +81,149 @@ pub(super) enum Step {
     },
 }
 
-impl View {
+/// The answer to a request to add a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Admission {
+    /// Add it as a learner.
+    Add,
+    /// It already votes.
+    Voter,
+    /// It is already a learner.
+    Learner,
+    /// It may not join, for this reason.
+    Refused(String),
+}
+
+/// How a member is removed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Removal {
+    /// It is not a member.
+    NotFound,
+    /// It is a learner: remove it at once.
+    Learner,
+    /// Change the voters to these, if they have a quorum.
+    Voter(BTreeSet<NodeId>),
+    /// It is this leader: transfer leadership first, if these remaining voters have a quorum.
+    Leader(BTreeSet<NodeId>),
+}
+
+/// What to do about the node that answers at the address of a silent member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Replacement {
+    /// Nothing: it is a member.
+    Member,
+    /// Nothing: its volume is not empty, so it may not join.
+    NotEmpty,
+    /// Add it as a learner; its promotion removes the lost voter.
+    AddLearner,
+    /// Remove the lost learner.
+    RemoveLost,
+}
+
+/// The view of the node with these `metrics`; none if it does not lead.
+pub fn view<C: RaftTypeConfig<NodeId = NodeId>>(
+    metrics: &RaftMetrics<C>,
+    address: impl Fn(&C::Node) -> String,
+) -> Option<View<LogIdOf<C>>> {
+    let seen = |(id, member): (&NodeId, &C::Node)| {
+        let seen = Seen {
+            address: address(member),
+            matched: matched_index(metrics, *id),
+            heard: heard_ago(metrics, *id),
+        };
+        (*id, seen)
+    };
+    let membership = metrics.membership_config.membership();
+    metrics.state.is_leader().then(|| View {
+        own: metrics.id,
+        log_id: metrics.membership_config.log_id().clone(),
+        configs: membership.get_joint_config().clone(),
+        members: membership.nodes().map(seen).collect(),
+        last_log_index: metrics.last_log_index.unwrap_or(0),
+    })
+}
+
+/// Makes a change fail if the membership is no longer that of `view`.
+pub fn unchanged<C: RaftTypeConfig>(view: &View<LogIdOf<C>>) -> Precondition<C> {
+    Precondition::LastMembershipLogId {
+        last_membership_log_id: view.log_id.clone(),
+    }
+}
+
+impl<LogId> View<LogId> {
+    /// Whether the node `id`, found at `address` with a volume that `is_empty` or not, may join.
+    pub fn admission(&self, id: NodeId, address: &str, is_empty: bool, max_members: usize) -> Admission {
+        if self.voters().contains(&id) {
+            return Admission::Voter;
+        }
+        if self.members.contains_key(&id) {
+            return Admission::Learner;
+        }
+        let holder = self.members.iter().find(|(_, seen)| seen.address == address);
+        let reason = if !is_empty {
+            format!("{address} cannot join: its volume is that of a node that was a member; empty its data folder")
+        } else if let Some((holder, _)) = holder.filter(|(holder, _)| self.answers(**holder)) {
+            format!("{address} cannot join: node {holder} has this address, and it answers")
+        } else if holder.is_none() && self.members.len() >= max_members {
+            format!("a cluster has at most {max_members} members")
+        } else if let Some((joins, _)) = self.learners().next() {
+            if self.answers(joins) {
+                format!("node {joins} is joining; one joins at a time, so ask again when it votes")
+            } else {
+                format!("node {joins} is joining and does not answer; start it again, or remove it, and then ask again")
+            }
+        } else {
+            return Admission::Add;
+        };
+        Admission::Refused(reason)
+    }
+
+    /// How `id` is removed.
+    pub fn removal(&self, id: NodeId) -> Removal {
+        let mut voters = self.voters();
+        if !self.members.contains_key(&id) {
+            Removal::NotFound
+        } else if !voters.remove(&id) {
+            Removal::Learner
+        } else if id == self.own {
+            Removal::Leader(voters)
+        } else {
+            Removal::Voter(voters)
+        }
+    }
+
+    /// What to do when `found` answers at the address of the member `silent`.
+    pub fn replacement(&self, silent: NodeId, found: NodeId, is_empty: bool) -> Replacement {
+        if self.members.contains_key(&found) {
+            Replacement::Member
+        } else if !is_empty {
+            Replacement::NotEmpty
+        } else if self.voters().contains(&silent) {
+            Replacement::AddLearner
+        } else {
+            Replacement::RemoveLost
+        }
+    }
+
     /// Those who vote now: of both sets while a change is between two.
-    pub(super) fn voters(&self) -> BTreeSet<NodeId> {
+    pub fn voters(&self) -> BTreeSet<NodeId> {
         self.configs.iter().flatten().copied().collect()
     }
 
     /// The members that do not vote.
-    pub(super) fn learners(&self) -> impl Iterator<Item = (NodeId, &Seen)> {
+    pub fn learners(&self) -> impl Iterator<Item = (NodeId, &Seen)> {
         let voters = self.voters();
         let others = self.members.iter().filter(move |(id, _)| !voters.contains(id));
         others.map(|(id, seen)| (*id, seen))
     }
 
     /// True if `id` is this node or answered lately.
-    pub(super) fn answers(&self, id: NodeId) -> bool {
+    pub fn answers(&self, id: NodeId) -> bool {
         id == self.own || self.members.get(&id).is_some_and(|seen| !seen.is_silent())
     }
 
     /// The next step.
-    pub(super) fn next(&self) -> Step {
+    pub fn next(&self) -> Step {
         if let [_, voters] = self.configs.as_slice() {
             return Step::FinishJoint { voters: voters.clone() };
         }
@@ -150,7 +282,7 @@ mod tests {
     }
 
     /// Nodes 1 to 3 vote and answer; node 1 leads.
-    fn three() -> View {
+    fn three() -> View<u64> {
         let members = [(1, "a"), (2, "b"), (3, "c")].map(|(id, address)| (id, seen(address, 5000, NOW)));
         View {
             own: 1,
@@ -161,7 +293,7 @@ mod tests {
         }
     }
 
-    fn with(change: impl FnOnce(&mut View)) -> View {
+    fn with(change: impl FnOnce(&mut View<u64>)) -> View<u64> {
         let mut view = three();
         change(&mut view);
         view

@@ -1,0 +1,33 @@
+//! What the leader knows about each member's replication progress.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use openraft::{Instant as _, RaftMetrics, RaftTypeConfig};
+
+use crate::NodeId;
+
+/// Time since the member `id` last answered the leader of `metrics`; none if it never did, or this node does not lead.
+pub fn heard_ago<C: RaftTypeConfig<NodeId = NodeId>>(metrics: &RaftMetrics<C>, id: NodeId) -> Option<Duration> {
+    let at = metrics.heartbeat.as_ref()?.get(&id)?.as_ref()?;
+    Some(at.elapsed())
+}
+
+/// Index up to which the log of `id` is known to be that of the leader of `metrics`; none if this node does not lead.
+pub fn matched_index<C: RaftTypeConfig<NodeId = NodeId>>(metrics: &RaftMetrics<C>, id: NodeId) -> Option<u64> {
+    let replication = metrics.replication.as_ref()?;
+    if id == metrics.id {
+        return metrics.last_log_index;
+    }
+    replication.get(&id)?.as_ref().map(|log_id| log_id.index)
+}
+
+/// True if a majority of `voters` has answered the leader of `metrics` within the last `window`.
+pub fn has_quorum<C: RaftTypeConfig<NodeId = NodeId>>(
+    metrics: &RaftMetrics<C>,
+    voters: &BTreeSet<NodeId>,
+    window: Duration,
+) -> bool {
+    let has_answered = |id: NodeId| id == metrics.id || heard_ago(metrics, id).is_some_and(|ago| ago <= window);
+    voters.iter().filter(|id| has_answered(**id)).count() > voters.len() / 2
+}

@@ -1,0 +1,16 @@
+//! How a linearizable read gets its index, and when the local state may serve it.
+
+use std::time::Duration;
+
+use openraft::ReadPolicy;
+
+/// The leader confirms each read index with a round of heartbeats; a lease would depend on clocks.
+pub const POLICY: ReadPolicy = ReadPolicy::ReadIndex;
+
+/// Timeout of one request for the read index.
+pub const INDEX_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// True if a state with the log applied up to `applied` may serve a read at `index`.
+pub fn can_serve(applied: Option<u64>, index: u64) -> bool {
+    applied.unwrap_or(0) >= index
+}

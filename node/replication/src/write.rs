@@ -1,0 +1,233 @@
+//! What one attempt to write means, and when a write is retried. It is retried only if it certainly had no effect.
+
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::time::Duration;
+
+use confman_core::ids::LogPosition;
+use confman_core::outcome::{Outcome, Rejection};
+use openraft::RaftTypeConfig;
+use openraft::errors::{ClientWriteError, Fatal};
+use openraft::raft::WriteResult;
+
+use crate::leader;
+
+/// Upper bound of the backoff before a change is validated again, in milliseconds. It starts at 1 and doubles.
+const LONGEST_BACKOFF_MS: u64 = 512;
+/// The leader times a write out by itself; a follower waits this much longer, for a leader that does not answer at all.
+const FORWARD_MARGIN: Duration = Duration::from_secs(2);
+/// How long a leader may still answer after another one is known; also the interval of [`Forwarding::tick`].
+pub const FORWARD_GRACE: Duration = Duration::from_millis(500);
+
+/// How long a write waits.
+#[derive(Clone, Copy, Debug)]
+pub struct Timeouts {
+    /// For a leader.
+    pub leader_wait: Duration,
+    /// For its commit.
+    pub commit: Duration,
+}
+
+/// Why a write has no verdict.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ProposeError {
+    /// Nothing was written: no leader within [`Timeouts::leader_wait`].
+    #[error("the cluster has no leader; nothing was written")]
+    NoLeader,
+    /// Nothing was written: too many writes wait already, or too many bytes of them.
+    #[error("too many writes wait for their commit already; nothing was written")]
+    Overloaded,
+    /// Nothing was written: the volume of the leader, or of so many others that no majority has room, is almost full.
+    #[error("the volumes of the nodes are almost full; nothing was written")]
+    StorageFull,
+    /// Nothing was written: the leader does not accept the caller's credential.
+    #[error("the leader does not accept the credential: {0}; nothing was written")]
+    Unauthorized(String),
+    /// It may or may not have been written.
+    #[error("it is not known whether the write happened: {0}")]
+    OutcomeUnknown(String),
+}
+
+/// A committed command: where it stands, and what the rules said.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Answered {
+    /// Position of its entry.
+    pub position: LogPosition,
+    /// Accepted or refused.
+    pub verdict: Result<Outcome, Rejection>,
+}
+
+/// What came of one try to write.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Attempt {
+    /// Committed and applied.
+    Answered(Answered),
+    /// Certainly not written; another try is safe.
+    NotLeader,
+    /// Certainly not written; the leader is busy.
+    Overloaded,
+    /// Certainly not written; the volume is almost full.
+    StorageFull,
+    /// Certainly not written; the leader does not accept the credential.
+    Unauthorized(String),
+    /// May be written; another try is not safe.
+    Unknown(String),
+}
+
+impl Attempt {
+    /// The entry at `position` was applied.
+    pub fn applied(position: LogPosition, verdict: Option<Result<Outcome, Rejection>>) -> Self {
+        match verdict {
+            Some(verdict) => Self::Answered(Answered { position, verdict }),
+            // Entries without a proposal have no verdict, and this one had a proposal.
+            None => Self::Unknown("the entry has no verdict".to_owned()),
+        }
+    }
+
+    /// Classifies openraft's `result`; `applied` reads the state machine's response.
+    pub fn of<C: RaftTypeConfig>(result: Result<WriteResult<C>, Fatal<C>>, applied: impl FnOnce(C::R) -> Self) -> Self {
+        match result {
+            Ok(Ok(written)) => applied(written.response),
+            Ok(Err(ClientWriteError::ForwardToLeader(_))) => Self::NotLeader,
+            Ok(Err(error)) => Self::Unknown(error.to_string()),
+            Err(fatal) => Self::Unknown(fatal.to_string()),
+        }
+    }
+
+    /// What the caller is told if there is no other try.
+    pub fn answer(self) -> Result<Answered, ProposeError> {
+        match self {
+            Self::Answered(answered) => Ok(answered),
+            Self::NotLeader => Err(ProposeError::NoLeader),
+            Self::Overloaded => Err(ProposeError::Overloaded),
+            Self::StorageFull => Err(ProposeError::StorageFull),
+            Self::Unauthorized(detail) => Err(ProposeError::Unauthorized(detail)),
+            Self::Unknown(detail) => Err(ProposeError::OutcomeUnknown(detail)),
+        }
+    }
+}
+
+/// What follows an attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Next {
+    /// Sleep, then retry: the state that the change was validated against has moved on.
+    Backoff(Duration),
+    /// Retry when leadership changes, or after this long.
+    AwaitLeader(Duration),
+    /// Answer the caller.
+    Finish,
+}
+
+/// The retry policy of one write.
+#[derive(Debug)]
+pub struct Retries {
+    timeouts: Timeouts,
+    /// When the current wait for a leader started, relative to the start of the write.
+    leader_wait_start: Duration,
+    backoff_ms: u64,
+}
+
+impl Retries {
+    /// Before the first attempt.
+    pub fn new(timeouts: Timeouts) -> Self {
+        Self {
+            timeouts,
+            leader_wait_start: Duration::ZERO,
+            backoff_ms: 1,
+        }
+    }
+
+    /// What follows `attempt`, which ended `elapsed` after the start of the write.
+    pub fn after(&mut self, attempt: &Attempt, elapsed: Duration) -> Next {
+        if let Attempt::Answered(Answered { position, verdict }) = attempt
+            && matches!(verdict, Err(Rejection::VerdictOutdated))
+            && elapsed < self.timeouts.commit
+        {
+            // Of the changes validated against one state only the first wins. Their log indexes spread the others out.
+            let jitter = BuildHasherDefault::<DefaultHasher>::new().hash_one(position.index);
+            let pause = Duration::from_millis(jitter % self.backoff_ms);
+            self.leader_wait_start = elapsed + pause;
+            self.backoff_ms = LONGEST_BACKOFF_MS.min(2 * self.backoff_ms);
+            return Next::Backoff(pause);
+        }
+        if *attempt != Attempt::NotLeader {
+            return Next::Finish;
+        }
+        let waited = elapsed.saturating_sub(self.leader_wait_start);
+        leader::retry_after(waited, self.timeouts.leader_wait).map_or(Next::Finish, Next::AwaitLeader)
+    }
+}
+
+/// A follower's wait for the answer to a forwarded write. A leader that loses power closes no connection, so the wait also ends
+/// once it is replaced.
+#[derive(Debug)]
+pub struct Forwarding {
+    limit: Duration,
+    waited: Duration,
+    was_replaced: bool,
+}
+
+impl Forwarding {
+    /// Just after the write was queued.
+    pub fn new(timeouts: Timeouts) -> Self {
+        Self {
+            limit: timeouts.commit + FORWARD_MARGIN,
+            waited: Duration::ZERO,
+            was_replaced: false,
+        }
+    }
+
+    /// Another [`FORWARD_GRACE`] passed without an answer: the result, or none to keep waiting. `cancel` withdraws the write,
+    /// and returns false if it was already sent.
+    pub fn tick(&mut self, is_replaced: bool, cancel: impl FnOnce() -> bool) -> Option<Attempt> {
+        if is_replaced && cancel() {
+            return Some(Attempt::NotLeader);
+        }
+        if self.was_replaced {
+            return Some(Attempt::Unknown(
+                "the leader was replaced before it answered".to_owned(),
+            ));
+        }
+        self.was_replaced = is_replaced;
+        self.waited += FORWARD_GRACE;
+        let limit = self.limit.as_millis();
+        (self.waited >= self.limit).then(|| Attempt::Unknown(format!("the leader did not answer within {limit} ms")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIMEOUTS: Timeouts = Timeouts {
+        leader_wait: Duration::from_secs(3),
+        commit: Duration::from_secs(10),
+    };
+
+    #[test]
+    fn only_a_write_without_effect_is_retried_and_only_until_its_timeout() {
+        let outdated = Attempt::applied(LogPosition { term: 1, index: 7 }, Some(Err(Rejection::VerdictOutdated)));
+        let mut retries = Retries::new(TIMEOUTS);
+        let mut after = |attempt: &Attempt, seconds| retries.after(attempt, Duration::from_secs(seconds));
+        assert_eq!(after(&Attempt::Unknown(String::new()), 0), Next::Finish);
+        assert_eq!(after(&Attempt::Overloaded, 0), Next::Finish);
+        assert!(matches!(after(&Attempt::NotLeader, 2), Next::AwaitLeader(_)));
+        assert_eq!(after(&Attempt::NotLeader, 3), Next::Finish);
+        assert_eq!(after(&outdated, 5), Next::Backoff(Duration::ZERO));
+        assert!(
+            matches!(after(&Attempt::NotLeader, 7), Next::AwaitLeader(_)),
+            "the wait starts again"
+        );
+        assert_eq!(after(&outdated, 10), Next::Finish);
+    }
+
+    #[test]
+    fn a_forwarded_write_is_retried_only_if_it_was_never_sent() {
+        assert_eq!(Forwarding::new(TIMEOUTS).tick(true, || true), Some(Attempt::NotLeader));
+        let mut sent = Forwarding::new(TIMEOUTS);
+        assert_eq!(sent.tick(true, || false), None, "the old leader may still answer");
+        assert!(matches!(sent.tick(true, || false), Some(Attempt::Unknown(_))));
+        let mut silent = Forwarding::new(TIMEOUTS);
+        let ticks = (1..100).find(|_| silent.tick(false, || true).is_some());
+        assert_eq!(ticks, Some(24));
+    }
+}
