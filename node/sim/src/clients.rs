@@ -13,10 +13,9 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 
 use crate::cluster::{Cluster, Process};
-use crate::reader::{Freshness, read};
-use crate::record::Event;
+use crate::model::{Answer, Event, Freshness, Verdict};
+use crate::reader::read;
 use crate::runtime::{self, sleep, spawn_for, timeout};
-use crate::types::{Answer, Verdict};
 use crate::writer::{Attempt, propose};
 
 pub(crate) use commands::setup;

@@ -1,5 +1,8 @@
 //! The members of a cluster: places with a volume each, and the processes that run there.
 
+pub mod network;
+pub mod upkeep;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,13 +13,13 @@ use parking_lot::Mutex;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
-use crate::network::{Links, Network};
+use self::network::{Links, Network};
+use crate::model::{Event, Member, NodeId, TypeConfig};
 use crate::planted::{Mistake, is_planted};
-use crate::record::{Event, Record};
+use crate::record::Record;
 use crate::runtime::{self, Owner, kill, new_owner, pause, resume, spawn_for};
+use crate::state::Raft;
 use crate::state::{StateMachine, Visible};
-use crate::types::{Member, NodeId, Raft, TypeConfig};
-use crate::upkeep;
 use crate::volume::{Log, Volume};
 
 /// A running member.

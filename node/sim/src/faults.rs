@@ -9,9 +9,8 @@ use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 use crate::cluster::Cluster;
-use crate::record::Event;
+use crate::model::{Event, NodeId};
 use crate::runtime;
-use crate::types::NodeId;
 
 pub use members::mend;
 

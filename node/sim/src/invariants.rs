@@ -17,9 +17,7 @@ mod votes_are_kept;
 use std::fmt;
 use std::time::Duration;
 
-use crate::record::Event;
-use crate::state::StoredState;
-use crate::types::{Entry, NodeId};
+use crate::model::{Entry, Event, NodeId, StoredState};
 
 /// One property.
 pub trait Invariant: Send {

@@ -5,17 +5,23 @@ pub mod clients;
 pub mod cluster;
 pub mod faults;
 pub mod invariants;
-pub mod network;
+pub mod model;
 pub mod planted;
 pub mod reader;
 pub mod record;
 pub mod run;
 pub mod runtime;
 pub mod state;
-pub mod types;
-pub mod upkeep;
 pub mod volume;
 pub mod writer;
 
+// Paths of 0.1.0.
+#[doc(hidden)]
+pub use cluster::{network, upkeep};
 #[doc(hidden)]
 pub use confman_replication::settings;
+#[doc(hidden)]
+pub mod types {
+    pub use crate::model::*;
+    pub use crate::state::Raft;
+}

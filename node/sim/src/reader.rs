@@ -3,64 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_core::digest::Digest;
-use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::state::StateView as _;
 use confman_replication::leader::{Leader, retry_after};
 use confman_replication::read::{INDEX_TIMEOUT, POLICY, can_serve};
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver as _;
 
+use crate::cluster::network::Route;
 use crate::cluster::{Cluster, Process};
-use crate::network::Route;
+#[doc(hidden)]
+pub use crate::model::{Freshness, Place, Read};
+use crate::model::{NodeId, TypeConfig};
 use crate::planted::{Mistake, is_planted};
 use crate::runtime::{now, timeout};
-use crate::state::StoredState;
-use crate::types::{NodeId, TypeConfig};
 use crate::writer::TIMEOUTS;
 
 /// How long a read waits for its index.
 const INDEX_WAIT: Duration = Duration::from_secs(2);
-
-/// A key and its namespace.
-pub type Place = (NamespacePath, ConfigKey);
-
-/// How fresh a read must be.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Freshness {
-    /// As the member is.
-    Stale,
-    /// All that was acknowledged before.
-    Linearizable,
-}
-
-/// What a read saw.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Read {
-    /// Everything up to this log index.
-    pub index: u64,
-    /// The last version of the key, 0 before the first.
-    pub version: u64,
-    /// Digest of the live value.
-    pub digest: Option<Digest>,
-}
-
-impl Read {
-    /// What `state` says about `place`.
-    pub fn of(state: &StoredState, place: &Place) -> Self {
-        let Ok(entry) = state.memory.entry(&place.0, &place.1);
-        let live = entry.as_ref().and_then(|entry| entry.live);
-        let digest = live.and_then(|number| {
-            let Ok(version) = state.memory.version(&place.0, &place.1, number);
-            version.and_then(|version| version.digest)
-        });
-        Self {
-            index: state.index(),
-            version: entry.map_or(0, |entry| entry.last_version),
-            digest,
-        }
-    }
-}
 
 /// Reads `place` on `process`; none if it cannot be read as fresh as asked.
 pub async fn read(cluster: &Cluster, process: &Process, place: &Place, freshness: Freshness) -> Option<Read> {

@@ -6,118 +6,13 @@ use std::hash::{DefaultHasher, Hasher as _};
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_core::proposal::Proposal;
-use confman_core::state::Change;
 use parking_lot::Mutex;
 
 use crate::invariants::{Ending, Invariant, Violation, every_invariant};
-use crate::reader::{Freshness, Place, Read};
+use crate::model::Entry;
+#[doc(hidden)]
+pub use crate::model::{AppliedEntry, Event};
 use crate::runtime;
-use crate::types::{Answer, Entry, LogId, NodeId, Verdict, Vote};
-
-/// One entry as a member applied it.
-#[derive(Clone, Debug)]
-pub struct AppliedEntry {
-    /// The entry.
-    pub entry: Entry,
-    /// What the rules said.
-    pub verdict: Option<Verdict>,
-    /// What they wrote.
-    pub changes: Vec<Change>,
-    /// Differs where anything up to here did.
-    pub history: u64,
-}
-
-/// One thing that happened.
-#[derive(Clone, Debug)]
-pub enum Event {
-    /// A fault, or its end.
-    Fault(String),
-    /// A member leads.
-    Leads {
-        /// Which.
-        member: NodeId,
-        /// By which vote.
-        vote: Vote,
-        /// The last entry that it knows to be committed.
-        committed: Option<LogId>,
-    },
-    /// A member has kept a vote, and so promised to follow it.
-    Promised {
-        /// Which.
-        member: NodeId,
-        /// The vote.
-        vote: Vote,
-    },
-    /// A member has applied an entry.
-    Applied {
-        /// Which.
-        member: NodeId,
-        /// The entry and what came of it.
-        applied: Box<AppliedEntry>,
-    },
-    /// A member has installed a snapshot.
-    Installed {
-        /// Which.
-        member: NodeId,
-        /// What it covers.
-        index: u64,
-    },
-    /// A client was told what came of its write.
-    Acknowledged {
-        /// What it asked for.
-        proposal: Arc<Proposal>,
-        /// What it was told.
-        answer: Box<Answer>,
-    },
-    /// A client begins a read.
-    ReadBegan {
-        /// Number of the read.
-        number: u64,
-        /// Of which key.
-        place: Place,
-    },
-    /// A client has read.
-    ReadEnded {
-        /// Number of the read.
-        number: u64,
-        /// Of which key.
-        place: Place,
-        /// How fresh it was to be.
-        freshness: Freshness,
-        /// What it saw.
-        read: Read,
-    },
-    /// A member has stopped by itself.
-    Stopped {
-        /// Which.
-        member: NodeId,
-        /// Why.
-        reason: String,
-    },
-    /// The cluster did not do in time what it must do when nothing disturbs it.
-    Stuck(String),
-}
-
-impl Event {
-    /// The event as the trace has it.
-    fn line(&self) -> String {
-        match self {
-            Self::Applied { member, applied } => {
-                format!("Applied {member} {} {:x}", applied.entry.log_id, applied.history)
-            }
-            Self::Acknowledged { proposal: _, answer } => format!("Acknowledged {:?}", answer.position),
-            Self::Fault(_)
-            | Self::Leads { .. }
-            | Self::Promised { .. }
-            | Self::Installed { .. }
-            | Self::ReadBegan { .. }
-            | Self::ReadEnded { .. }
-            | Self::Stopped { .. }
-            | Self::Stuck(_) => format!("{self:?}"),
-        }
-    }
-}
 
 /// The record of a run; clones are the same one.
 #[derive(Clone)]

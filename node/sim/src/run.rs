@@ -11,9 +11,9 @@ use crate::clients::{Client, setup};
 use crate::cluster::Cluster;
 use crate::faults::{Faults, mend};
 use crate::invariants::{Ending, Violation};
-use crate::record::{Event, Record};
+use crate::model::{Event, StoredState};
+use crate::record::Record;
 use crate::runtime::{self, Owner, kill, new_owner, now, sleep, spawn_for, take_panics};
-use crate::state::StoredState;
 
 /// Clients at once.
 const CLIENTS: u64 = 4;

@@ -1,15 +1,9 @@
-//! The replicated state of a member: the real rules over the core's state in memory, written to the volume now and then.
+//! The state machine of a member: its state, written to the volume now and then.
 
-use std::fmt::Write as _;
-use std::hash::{DefaultHasher, Hasher as _};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_core::apply::apply;
-use confman_core::ids::Timestamp;
-use confman_core::memory::MemoryState;
-use confman_core::state::{Change, StateView as _};
 use futures::{Stream, TryStreamExt as _};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
@@ -17,85 +11,21 @@ use parking_lot::Mutex;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
+#[doc(hidden)]
+pub use crate::model::StoredState;
+use crate::model::{
+    Answer, Entry, Event, LogId, NodeId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, position_of,
+};
 use crate::planted::{Mistake, is_planted};
-use crate::record::{AppliedEntry, Event, Record};
+use crate::record::Record;
 use crate::runtime;
-use crate::types::{Answer, Entry, LogId, NodeId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, position_of};
 use crate::volume::Volume;
 
 /// One batch of so many is written to the volume.
 const BATCHES_A_WRITE: u32 = 8;
 
-/// The state, how far it is applied, and a hash of all that led to it.
-#[derive(Clone, Debug, Default)]
-pub struct StoredState {
-    /// What the rules have written.
-    pub memory: MemoryState,
-    /// The last applied entry.
-    pub applied: Option<LogId>,
-    /// The last applied membership.
-    pub membership: StoredMembership,
-    /// Differs where entries, verdicts or changes before it did.
-    pub history: u64,
-}
-
-impl StoredState {
-    /// Applies `entry`.
-    pub fn apply(&mut self, entry: &Entry) -> AppliedEntry {
-        let position = position_of(&entry.log_id);
-        let mut verdict = None;
-        let mut changes = Vec::new();
-        match &entry.payload {
-            EntryPayload::Blank => {}
-            EntryPayload::Normal(proposed) => {
-                let Ok(applied) = apply(&self.memory, position, &proposed.0);
-                verdict = Some(applied.result);
-                changes = applied.changes;
-                self.memory.commit(changes.clone());
-            }
-            EntryPayload::Membership(membership) => {
-                self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
-            }
-        }
-        self.applied = Some(entry.log_id);
-        let mut hash = Hashed(DefaultHasher::new());
-        hash.0.write_u64(self.history);
-        // Writing to a hash never fails.
-        let _ = write!(hash, "{:?}{verdict:?}{changes:?}", entry.log_id);
-        self.history = hash.0.finish();
-        AppliedEntry {
-            entry: entry.clone(),
-            verdict,
-            changes,
-            history: self.history,
-        }
-    }
-
-    /// Index of the last applied entry; 0 before the first.
-    pub fn index(&self) -> u64 {
-        self.applied.map_or(0, |log_id| log_id.index)
-    }
-
-    /// Drops what came of every call.
-    pub fn forget_calls(&mut self) {
-        let Ok(calls) = self
-            .memory
-            .ended_idempotency(Timestamp::from_millis(i64::MAX), usize::MAX);
-        let gone = calls
-            .into_iter()
-            .map(|(ends_at, key)| Change::DeleteIdempotency { ends_at, key });
-        self.memory.commit(gone.collect());
-    }
-}
-
-struct Hashed(DefaultHasher);
-
-impl std::fmt::Write for Hashed {
-    fn write_str(&mut self, text: &str) -> std::fmt::Result {
-        self.0.write(text.as_bytes());
-        Ok(())
-    }
-}
+/// One member's Raft.
+pub type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
 /// The state of a running process, as its readers see it.
 pub type Visible = Arc<Mutex<StoredState>>;

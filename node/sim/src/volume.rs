@@ -14,10 +14,9 @@ use parking_lot::Mutex;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
+use crate::model::{Entry, LogId, StoredState, TypeConfig, Vote};
 use crate::planted::{Mistake, is_planted};
 use crate::runtime;
-use crate::state::StoredState;
-use crate::types::{Entry, LogId, TypeConfig, Vote};
 use image::Image;
 pub use log::Log;
 

@@ -12,10 +12,10 @@ use futures::StreamExt as _;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::Fatal;
 
+use crate::cluster::network::Route;
 use crate::cluster::{Cluster, Process};
-use crate::network::Route;
+use crate::model::{Answer, NodeId, Proposed};
 use crate::runtime::{now, sleep, timeout};
-use crate::types::{Answer, NodeId, Proposed};
 
 /// Shorter than a node's, so that they expire within a run and before clients give up.
 pub(crate) const TIMEOUTS: Timeouts = Timeouts {

@@ -19,7 +19,7 @@ use confman_core::value::ConfigValue;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
-use crate::reader::Place;
+use crate::model::Place;
 
 /// Who asks for publications.
 const AUTHOR: &str = "ada";

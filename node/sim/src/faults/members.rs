@@ -7,12 +7,11 @@ use openraft::ServerState;
 use rand::RngExt as _;
 
 use super::{Faults, names};
+use crate::cluster::network::Links;
+use crate::cluster::upkeep;
 use crate::cluster::{Cluster, Process};
-use crate::network::Links;
-use crate::record::Event;
+use crate::model::{Event, NodeId};
 use crate::runtime::{sleep, spawn_for, timeout};
-use crate::types::NodeId;
-use crate::upkeep;
 
 /// A cluster never has more voters in a run.
 const MOST_VOTERS: usize = 7;

@@ -5,9 +5,9 @@ use std::time::Duration;
 use rand::RngExt as _;
 
 use super::{Faults, names};
-use crate::network::Links;
+use crate::cluster::network::Links;
+use crate::model::NodeId;
 use crate::runtime::sleep;
-use crate::types::NodeId;
 
 impl Faults {
     /// One fault of the network after the other, with some rest between them.

@@ -8,9 +8,7 @@ use confman_core::proposal::Proposal;
 use openraft::EntryPayload;
 
 use super::{Ending, Invariant};
-use crate::record::Event;
-use crate::state::StoredState;
-use crate::types::{Answer, Verdict, position_of};
+use crate::model::{Answer, Event, StoredState, Verdict, position_of};
 
 /// What was acknowledged, by log index.
 #[derive(Default)]

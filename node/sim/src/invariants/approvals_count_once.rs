@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use confman_core::audit::AuditAction;
 
 use super::{Ending, Invariant};
-use crate::record::Event;
-use crate::state::StoredState;
+use crate::model::{Event, StoredState};
 
 /// Looks at the end only.
 #[derive(Default)]

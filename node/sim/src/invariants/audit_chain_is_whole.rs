@@ -5,8 +5,7 @@ use confman_core::state::{Change, StateView as _};
 use openraft::EntryPayload;
 
 use super::{Ending, Invariant};
-use crate::record::Event;
-use crate::state::StoredState;
+use crate::model::{Event, StoredState};
 
 /// Looks at the end, and that an audited command that changes something says so.
 #[derive(Default)]

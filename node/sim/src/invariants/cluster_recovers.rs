@@ -1,7 +1,7 @@
 //! When nothing disturbs it any more, the cluster elects, writes, and brings every member to the same state, in time.
 
 use super::Invariant;
-use crate::record::Event;
+use crate::model::Event;
 
 /// Complains where it does not.
 #[derive(Default)]

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Invariant;
-use crate::record::Event;
-use crate::types::{Entry, position_of};
+use crate::model::{Entry, Event, position_of};
 
 /// The entries that were applied.
 #[derive(Default)]

@@ -1,7 +1,7 @@
 //! A member whose volume is sound never stops by itself, and always starts again.
 
 use super::Invariant;
-use crate::record::Event;
+use crate::model::Event;
 
 /// Complains about each that did.
 #[derive(Default)]

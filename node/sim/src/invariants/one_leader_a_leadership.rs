@@ -4,8 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::Invariant;
-use crate::record::Event;
-use crate::types::{LogId, NodeId};
+use crate::model::{Event, LogId, NodeId};
 
 /// What the leader of each leadership knew to be committed when it began to lead.
 #[derive(Default)]

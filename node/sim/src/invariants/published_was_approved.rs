@@ -10,8 +10,7 @@ use confman_core::proposal::{Command, Review};
 use openraft::EntryPayload;
 
 use super::{Ending, Invariant};
-use crate::record::Event;
-use crate::types::Entry;
+use crate::model::{Entry, Event};
 
 /// What the reviewed namespace of a simulation asks for.
 const APPROVALS: usize = 2;

@@ -7,9 +7,7 @@ use confman_core::outcome::Outcome;
 use confman_core::proposal::Command;
 
 use super::{Ending, Invariant};
-use crate::reader::{Freshness, Place, Read};
-use crate::record::Event;
-use crate::state::StoredState;
+use crate::model::{Event, Freshness, Place, Read, StoredState};
 
 /// What a read must see.
 #[derive(Clone, Copy, Default)]

@@ -1,8 +1,7 @@
 //! I12: replaying the log gives the state of every member.
 
 use super::{Ending, Invariant};
-use crate::record::Event;
-use crate::state::StoredState;
+use crate::model::{Event, StoredState};
 
 /// Looks at the end only.
 #[derive(Default)]

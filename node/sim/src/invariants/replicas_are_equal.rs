@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Ending, Invariant};
-use crate::record::Event;
+use crate::model::Event;
 
 /// The history at each index.
 #[derive(Default)]

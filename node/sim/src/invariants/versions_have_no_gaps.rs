@@ -6,8 +6,7 @@ use confman_core::entry::Version;
 use confman_core::state::Change;
 
 use super::{Ending, Invariant};
-use crate::reader::Place;
-use crate::record::Event;
+use crate::model::{Event, Place};
 
 /// The versions of each key.
 #[derive(Default)]

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Invariant;
-use crate::record::Event;
-use crate::types::{NodeId, Vote};
+use crate::model::{Event, NodeId, Vote};
 
 /// The highest promise of each member.
 #[derive(Default)]

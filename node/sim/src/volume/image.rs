@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::model::{Entry, LogId, Vote};
 use crate::planted::{Mistake, is_planted};
-use crate::types::{Entry, LogId, Vote};
 
 use super::Write;
 

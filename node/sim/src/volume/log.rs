@@ -9,9 +9,9 @@ use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
 
 use super::{Volume, Write};
+use crate::model::{Entry, Event, LogId, NodeId, TypeConfig, Vote};
 use crate::planted::{Mistake, is_planted};
-use crate::record::{Event, Record};
-use crate::types::{Entry, LogId, NodeId, TypeConfig, Vote};
+use crate::record::Record;
 
 /// The log of a running member; clones are readers of the same one.
 #[derive(Clone)]

@@ -7,12 +7,13 @@ use std::time::Duration;
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::proposal::{Command, CompareReplicas, Proposal};
 use confman_sim::clients::Client;
+use confman_sim::cluster::network::Links;
 use confman_sim::cluster::{Cluster, Process};
-use confman_sim::network::Links;
-use confman_sim::reader::{Freshness, Read, read};
+use confman_sim::model::NodeId;
+use confman_sim::model::{Freshness, Read};
+use confman_sim::reader::read;
 use confman_sim::run::play;
 use confman_sim::runtime::{new_owner, sleep, spawn_for};
-use confman_sim::types::NodeId;
 use confman_sim::writer::{Attempt, propose};
 
 /// Longer than any lease and several elections.

@@ -1,5 +1,9 @@
 //! What openraft is configured with in the simulation: the core's proposals and answers, and the simulated runtime.
 
+mod event;
+mod read;
+mod state;
+
 use std::fmt;
 use std::sync::Arc;
 
@@ -8,8 +12,10 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::Proposal;
 use openraft::alias::{EntryOf, LogIdOf, SnapshotMetaOf, StoredMembershipOf, VoteOf};
 
+pub use self::event::Event;
+pub use self::read::{Freshness, Place, Read};
+pub use self::state::{AppliedEntry, StoredState};
 use crate::runtime::Runtime;
-use crate::state::{StateMachine, StoredState};
 
 openraft::declare_raft_types!(
     /// The node's types, but with a simulated runtime and proposals that are never encoded.
@@ -35,8 +41,6 @@ pub type StoredMembership = StoredMembershipOf<TypeConfig>;
 pub type SnapshotMeta = SnapshotMetaOf<TypeConfig>;
 /// A snapshot: the state as it was.
 pub type Snapshot = openraft::alias::SnapshotOf<TypeConfig, Arc<StoredState>>;
-/// One member's Raft.
-pub type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
 /// A member as the membership records it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

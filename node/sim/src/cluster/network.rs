@@ -17,9 +17,8 @@ use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 use crate::cluster::{Cluster, Process};
+use crate::model::{Member, NodeId, Snapshot, StoredState, TypeConfig, Vote};
 use crate::runtime::{self, WORLD, sleep, spawn_for, timeout};
-use crate::state::StoredState;
-use crate::types::{Member, NodeId, Snapshot, TypeConfig, Vote};
 
 /// How long a snapshot may take.
 const SNAPSHOT_LIMIT: Duration = Duration::from_secs(10);

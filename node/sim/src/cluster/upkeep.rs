@@ -9,8 +9,8 @@ use confman_replication::progress::has_quorum;
 use openraft::ChangeMembers;
 
 use crate::cluster::{Cluster, Process};
+use crate::model::{LogId, Member, NodeId};
 use crate::runtime::{now, sleep, timeout};
-use crate::types::{LogId, Member, NodeId};
 
 type View = plan::View<LogId>;
 
