@@ -10,9 +10,11 @@ pub mod directory;
 mod fetch;
 pub mod issuers;
 pub mod jws;
-pub mod key_form;
 pub mod known;
 pub mod last_used;
 pub mod service_accounts;
 pub mod throttle;
 mod verified;
+
+#[doc(hidden)]
+pub use confman_api::key_form;

@@ -29,7 +29,6 @@ pub mod reply;
 pub mod rollback;
 pub mod schemas;
 pub mod stamp_keys;
-pub mod target;
 pub mod trace;
 pub mod watch;
 pub mod whoami;
@@ -41,12 +40,15 @@ use std::time::Instant;
 
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
+#[doc(hidden)]
+pub use confman_api::target;
 use confman_core::causes::with_causes;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::principal::Principal;
 use confman_core::schema::KeyRules;
 use confman_core::value::ConfigValue;
+use confman_schema::Holding;
 use confman_store::{SnapshotView, StoreStats};
 use tokio::sync::Semaphore;
 
@@ -65,7 +67,6 @@ use crate::raft::report::Reporter;
 use crate::read::{Reader, Seen};
 use crate::room::Room;
 use crate::rotation::Rotation;
-use crate::schema::Holding;
 use crate::secrets::{Place, Secrets};
 use crate::shares::Shares;
 use crate::watch::Feed;

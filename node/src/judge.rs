@@ -18,13 +18,13 @@ use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
+use confman_schema::{CompiledSchema, Held, Holding, NamespaceObject, SchemaCache, SchemaError};
 use confman_store::{LiveRange, ReadError, Room, SnapshotView, StateReader};
 use parking_lot::RwLock;
 
 use self::in_force::Known;
 pub use self::namespaces::Broken;
 use self::spec::{asked_for, refuse_plain};
-use crate::schema::{CompiledSchema, Held, Holding, NamespaceObject, SchemaCache, SchemaError};
 use crate::secrets::{Place, SecretError, Secrets};
 
 /// Compiled schemas that are kept.

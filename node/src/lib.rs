@@ -29,7 +29,6 @@ pub mod recover;
 pub mod room;
 pub mod rotation;
 pub mod run;
-pub mod schema;
 pub mod secrets;
 pub mod serve;
 pub mod shares;
@@ -37,3 +36,6 @@ pub mod spans;
 pub mod tls;
 pub mod watch;
 pub mod webhooks;
+
+#[doc(hidden)]
+pub use confman_schema as schema;

@@ -12,6 +12,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{each, schema_lineage};
 use confman_core::proposal::{Command, NoteRotation};
 use confman_core::state::StateView as _;
+use confman_schema::{Holding, SchemaCache};
 use confman_store::{LiveRange, NamespaceMap, ReadError, Room, StateReader};
 use parking_lot::RwLock;
 use tokio::sync::watch;
@@ -23,7 +24,6 @@ use crate::clock::now;
 use crate::judge::own_text;
 use crate::metrics::Metrics;
 use crate::propose::Proposer;
-use crate::schema::{Holding, SchemaCache};
 
 /// Pause between two looks. What is due is days old, so it may become known an hour late.
 const LOOK_EVERY: Duration = Duration::from_hours(1);

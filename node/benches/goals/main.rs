@@ -15,7 +15,7 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::value::ConfigValue;
 use confman_node::auth::access::{Namespaces, may};
 use confman_node::auth::known::Known;
-use confman_node::schema::{Held, Holding, NamespaceObject, SchemaCache};
+use confman_schema::{Held, Holding, NamespaceObject, SchemaCache};
 use serde_json::{Map, Value, json};
 
 /// How often a batch is timed.

@@ -1,7 +1,12 @@
-//! Fuzz targets for everything that a node parses. `node/fuzz/run SECONDS` runs each of them.
+//! Fuzzers for everything that a node parses. `node/fuzz/run SECONDS` runs each of them.
 //!
-//! The bodies are in [`targets`]. The tests of the node run the same ones over the committed corpora and over mutations of
-//! them, so that nothing but a compiler is needed there.
+//! The targets are in `node/fuzz-targets`, whose tests replay the committed corpora without libFuzzer.
 
-pub mod subjects;
-pub mod targets;
+pub use confman_fuzz_targets as targets;
+
+// Paths of 0.1.0.
+#[doc(hidden)]
+pub mod subjects {
+    pub use confman_api::{cursor as cursor_form, key_form, target, yaml};
+    pub use confman_schema as schema;
+}

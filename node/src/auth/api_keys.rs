@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use arc_swap::ArcSwap;
+use confman_api::key_form::RANDOM_BYTES;
 use confman_api::limits;
 use confman_core::api_key::KeyState;
 use confman_core::digest::Digest;
@@ -14,7 +15,6 @@ use confman_core::principal::{Actor, Principal};
 use subtle::ConstantTimeEq as _;
 use tokio_util::sync::CancellationToken;
 
-use super::key_form::RANDOM_BYTES;
 use super::known::Known;
 
 /// How often the folder is looked at.
@@ -196,7 +196,7 @@ fn hex_digit(value: u8) -> char {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::auth::key_form::is_well_formed;
+    use confman_api::key_form::is_well_formed;
 
     #[test]
     fn a_generated_key_is_known_by_its_digest_and_any_other_is_not() {

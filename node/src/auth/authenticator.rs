@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
+use confman_api::key_form::is_well_formed;
 use confman_core::api_key::ApiKeyRecord;
 use confman_core::digest::Digest;
 use confman_core::identity::Identity;
@@ -22,7 +23,6 @@ use super::credential::Credential;
 use super::directory::Directory;
 use super::issuers::{Issuers, TokenError};
 use super::jws::Token;
-use super::key_form::is_well_formed;
 use super::known::Known;
 use super::last_used::LastUsed;
 use super::throttle::{Throttle, Throttled, Try};

@@ -11,6 +11,7 @@ use confman_api::audit::AuditEventView;
 use confman_api::limits;
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::target;
 use confman_core::access::Action;
 use confman_core::audit::AuditEvent;
 use confman_store::{AuditPosition, AuditRange, Order, Take};
@@ -19,7 +20,7 @@ use http::Response;
 use self::filter::Filter;
 use super::App;
 use super::call::{Call, bad_parameter};
-use super::{cursor, reply, target};
+use super::{cursor, reply};
 use crate::auth::access::{Namespaces, may};
 
 /// One page of events, without those that the query does not ask for and those of namespaces that the caller may not

@@ -1,9 +1,9 @@
 //! Cursors: a place in a list, bound to the query it came from. Opaque to clients, but no secret.
 
-pub mod form;
-
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+#[doc(hidden)]
+pub use confman_api::cursor as form;
 use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_core::ids::ConfigKey;

@@ -10,12 +10,14 @@ use confman_api::limits;
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::ViewRepresentation;
+use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{each, inherited};
 use confman_core::state::StateView as _;
+use confman_schema::Holding;
 use confman_store::{ReadError, Room, SnapshotView};
 use http::header::VARY;
 use http::{HeaderValue, Response, StatusCode};
@@ -26,12 +28,10 @@ use super::config::{represent, yaml};
 use super::named::{Named, Target};
 use super::negotiate;
 use super::render::{dotenv, properties};
-use super::target::{self, KeyTarget};
 use super::{cursor, reply};
 use crate::auth::access::{Namespaces, lineage};
 use crate::auth::known::Known;
 use crate::read::Seen;
-use crate::schema::Holding;
 
 const PREFIX: &str = "/api/v1/effective";
 

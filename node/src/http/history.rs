@@ -5,6 +5,7 @@ use confman_api::diff::DiffView;
 use confman_api::history::{VersionDiffView, VersionView, is_hidden};
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
 use confman_core::diff::diff;
 use confman_core::entry::{ConfigEntry, Version};
@@ -14,7 +15,6 @@ use http::Response;
 
 use super::App;
 use super::call::{Call, bad_parameter, not_found, refuse_parameters};
-use super::target::{self, KeyTarget};
 use super::{cursor, reply};
 use crate::auth::access::{Namespaces, may};
 use crate::read::Seen;

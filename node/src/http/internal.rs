@@ -7,6 +7,7 @@ use confman_api::internal::{
 };
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestView;
+use confman_api::target;
 use confman_core::causes::with_causes;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::namespace::{Claim, ConfigNamespace};
@@ -22,7 +23,7 @@ use serde::Serialize;
 
 use super::App;
 use super::call::{Call, bad_parameter, storage_problem};
-use super::{admin, body, projection, publish_requests, reply, target};
+use super::{admin, body, projection, publish_requests, reply};
 use crate::backup::TakeError;
 use crate::propose::{Answered, Origin};
 use crate::raft::bootstrap::propose_problem;

@@ -1,10 +1,10 @@
 //! What a path names: a config namespace, or a key in one, whichever exists for the caller.
 
 use confman_api::problem::Problem;
+use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
 
-use super::target::{self, KeyTarget};
 use crate::auth::access::{Namespaces, may};
 use crate::auth::known::Known;
 

@@ -5,6 +5,7 @@ mod part;
 use axum::body::Body;
 use confman_api::namespaces::{CreateNamespaceBody, NamespaceView, NamespaceWrittenView};
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::target;
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::NamespaceSettings;
@@ -17,7 +18,7 @@ use self::part::Part;
 use super::App;
 use super::call::{Call, not_found};
 use super::write::{self, Accepted, Incoming};
-use super::{body, cursor, negotiate, reply, schemas, target};
+use super::{body, cursor, negotiate, reply, schemas};
 use crate::auth::access::{Namespaces, may};
 
 const PREFIX: &str = "/api/v1/namespaces";

@@ -8,12 +8,14 @@ use base64::engine::general_purpose::STANDARD;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::projection::{FailingWebhook, NamespaceStanding, PendingGovernance, Projection, ProjectionFormat};
+use confman_api::target;
 use confman_core::access::Role;
 use confman_core::entry::Version;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::value::ValueType;
 use confman_core::webhook::TargetState;
+use confman_schema::Holding;
 use confman_store::{ReadError, Room, StateReader};
 use http::Response;
 
@@ -22,9 +24,8 @@ use super::call::{Call, bad_parameter, storage_problem};
 use super::config::yaml;
 use super::effective::layers;
 use super::render::{dotenv, flat};
-use super::{reply, target};
+use super::reply;
 use crate::judge::JudgeError;
-use crate::schema::Holding;
 use crate::webhooks::status::webhooks_view;
 
 /// The published values of a namespace that is projected.

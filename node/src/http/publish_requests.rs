@@ -8,13 +8,14 @@ mod review;
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestView;
+use confman_api::target;
 use confman_core::access::Action;
 use confman_core::publish_request::PublishRequest;
 use http::Response;
 
 use super::App;
 use super::call::{Call, not_found, storage_problem};
-use super::{reply, target};
+use super::reply;
 use crate::auth::access::{Namespaces, may};
 
 const PREFIX: &str = "/api/v1/publish-requests/";

@@ -3,6 +3,7 @@
 use axum::body::Body;
 use confman_api::problem::Problem;
 use confman_api::publish_request::{NamedRollbackBody, RollbackBody};
+use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, RollBackEntry};
@@ -13,7 +14,6 @@ use super::App;
 use super::body;
 use super::call::Call;
 use super::publish_requests::view_of;
-use super::target::{self, KeyTarget};
 use super::write::{self, Incoming};
 
 const PREFIX: &str = "/api/v1/rollback";

@@ -3,6 +3,7 @@
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::schema::{SchemaView, SchemaWrittenView};
+use confman_api::target;
 use confman_core::access::Action;
 use confman_core::digest::canonical_json_text;
 use confman_core::namespace::SchemaReference;
@@ -14,7 +15,7 @@ use http::{Response, StatusCode};
 use super::call::{Call, bad_parameter, not_found, storage_problem};
 use super::write;
 use super::{App, off_thread};
-use super::{body, negotiate, reply, target};
+use super::{body, negotiate, reply};
 use crate::auth::access::{Namespaces, may};
 
 const PREFIX: &str = "/api/v1/schemas";

@@ -5,6 +5,7 @@ mod stream;
 use axum::body::Body;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::target;
 use confman_api::watch::EVENT_STREAM;
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
@@ -16,7 +17,7 @@ use http::{HeaderName, HeaderValue, Response};
 use self::stream::{EventStream, Viewer};
 use super::App;
 use super::call::{Call, bad_parameter, storage_problem};
-use super::{negotiate, target};
+use super::negotiate;
 use crate::auth::access::may;
 use crate::watch::{Filter, Interest, Keys, Kinds, Place, Refused, Start, parse_position};
 

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use confman_api::config::WrittenView;
 use confman_api::namespaces::PendingView;
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::target::KeyTarget;
 use confman_core::access::Action;
 use confman_core::idempotency::{Idempotency, IdempotencyKey, body_digest, fingerprint, key_digest};
 use confman_core::ids::NamespacePath;
@@ -17,7 +18,6 @@ use serde::Serialize;
 
 use super::App;
 use super::call::{Call, not_found};
-use super::target::KeyTarget;
 use super::{body, reply};
 use crate::auth::access::{Namespaces, may};
 use crate::auth::known::Known;

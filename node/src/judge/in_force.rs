@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{each, schema_lineage};
+use confman_schema::Holding;
 use confman_store::{NamespaceMap, SnapshotView};
 
 use super::{Judge, JudgeError};
 use crate::auth::access::lineage;
-use crate::schema::Holding;
 
 /// Most namespaces whose schemas are kept; then all are forgotten.
 const MOST_NAMESPACES: usize = 1_024;

@@ -4,11 +4,11 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::namespace::{ConfigNamespace, SchemaBinding, each, inherited, schema_lineage};
 use confman_core::outcome::Rejection;
 use confman_core::schema::Violation;
+use confman_schema::{Holding, OpenChange};
 use confman_store::SnapshotView;
 
 use super::{Judge, JudgeError, MOST_REQUESTS, change};
 use crate::auth::access::lineage;
-use crate::schema::{Holding, OpenChange};
 
 /// What a schema would break.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -13,7 +13,6 @@ mod contention;
 mod dev_mode;
 mod divergence;
 mod failover;
-mod fuzzed;
 mod hostile;
 mod http;
 mod hung_disks;

@@ -2,13 +2,14 @@
 
 use axum::body::Body;
 use confman_api::problem::Problem;
+use confman_api::target;
 use confman_core::access::Action;
 use confman_core::proposal::{Command, DeleteEntry};
 use http::{Response, StatusCode};
 
 use super::super::App;
 use super::super::call::Call;
-use super::super::{negotiate, target, write};
+use super::super::{negotiate, write};
 use super::PREFIX;
 
 /// Writes a tombstone, where the namespace does not require approval.

@@ -3,6 +3,7 @@
 use axum::body::Body;
 use confman_api::config::MetaPatch;
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
 use confman_core::digest::Digest;
 use confman_core::entry::EntryMeta;
@@ -13,7 +14,6 @@ use http::{Response, StatusCode};
 
 use super::super::App;
 use super::super::call::{Call, not_found, storage_problem};
-use super::super::target::{self, KeyTarget};
 use super::super::{body, reply, write};
 use super::PREFIX;
 

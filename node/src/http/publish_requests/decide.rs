@@ -3,6 +3,7 @@
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::DecisionBody;
+use confman_api::target;
 use confman_core::access::Action;
 use confman_core::digest::Digest;
 use confman_core::outcome::Outcome;
@@ -12,7 +13,7 @@ use http::{Response, StatusCode};
 
 use super::super::App;
 use super::super::call::{Call, not_found, storage_problem};
-use super::super::{body, reply, target, write};
+use super::super::{body, reply, write};
 use super::{PREFIX, view_of};
 
 /// What is decided.

@@ -1,8 +1,11 @@
 //! What a path under `/config` or `/audit` names. Nothing else splits a path.
 
-use confman_api::limits;
-use confman_api::problem::{Problem, ProblemType};
+#![allow(clippy::result_large_err, reason = "a problem ends its request")]
+
 use confman_core::ids::{ConfigKey, IdError, NamespacePath, RequestId};
+
+use crate::limits;
+use crate::problem::{Problem, ProblemType};
 
 /// A key in a namespace.
 #[derive(Clone, Debug, PartialEq, Eq)]

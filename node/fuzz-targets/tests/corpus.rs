@@ -3,27 +3,16 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use confman_fuzz_targets as targets;
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::{Config, TestRunner};
-
-mod subjects {
-    pub(super) use confman_api::yaml;
-    pub(super) use confman_node::auth::key_form;
-    pub(super) use confman_node::http::cursor::form as cursor_form;
-    pub(super) use confman_node::http::target;
-    pub(super) use confman_node::schema;
-}
-
-#[expect(unreachable_pub, reason = "the fuzz crate has the same file")]
-#[path = "../../fuzz/src/targets.rs"]
-mod targets;
 
 /// Mutated inputs of each target.
 const MUTATED: u32 = 2_000;
 
 fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz")
 }
 
 /// The committed inputs of a target.

@@ -1,7 +1,10 @@
 //! One function for each target: takes any bytes, and panics if a promise of the parser is broken.
 
+#![expect(clippy::missing_panics_doc, reason = "a panic is how a target reports a bug")]
+
 use std::sync::Arc;
 
+use confman_api::{cursor as cursor_form, key_form, target, yaml};
 use confman_core::audit::AuditEvent;
 use confman_core::diff::{self, MAX_ENTRIES, MAX_POINTER_BYTES};
 use confman_core::digest::canonical_json_text;
@@ -12,9 +15,7 @@ use confman_core::proposal::Command;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, MAX_VIOLATIONS, Violation};
 use confman_core::value::ConfigValue;
 use confman_core::webhook::WebhookUrl;
-
-use super::subjects::schema::{CompiledSchema, Held, Holding, NamespaceObject};
-use super::subjects::{cursor_form, key_form, target, yaml};
+use confman_schema::{CompiledSchema, Held, Holding, NamespaceObject};
 
 /// A target: its name and its body.
 pub type Target = (&'static str, fn(&[u8]));

@@ -1,6 +1,6 @@
 //! The form of an API key, checked before anything is computed from it.
 
-use confman_api::limits;
+use crate::limits;
 
 /// Bytes of randomness in a key.
 pub const RANDOM_BYTES: usize = 32;
