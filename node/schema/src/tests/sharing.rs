@@ -54,3 +54,15 @@ fn a_refusal_is_kept_too() {
     assert_eq!(get(), get());
     assert_eq!(cache.len(), 1);
 }
+
+#[test]
+fn the_default_capacity_is_never_exceeded() {
+    let cache = SchemaCache::default();
+    for text in (0..2 * SchemaCache::CAPACITY).map(text) {
+        let digest = Digest::of(text.as_bytes());
+        assert!(cache.ready(digest).is_none());
+        assert!(cache.get(digest, &text).is_ok());
+        assert!(cache.ready(digest).is_some());
+        assert!(cache.len() <= SchemaCache::CAPACITY);
+    }
+}
