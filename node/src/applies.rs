@@ -10,8 +10,7 @@ use confman_core::state::Change;
 use confman_store::ApplyStep;
 use parking_lot::Mutex;
 
-use crate::metrics::Metrics;
-use crate::propose::command_name;
+use crate::metrics::{Metrics, command_name};
 use crate::spans::Span;
 
 /// How many entries are remembered: as many as can wait for their commit at once.

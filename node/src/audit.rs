@@ -11,32 +11,8 @@ use confman_core::audit::{AuditHead, Chain, ChainError};
 use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
 
+pub use crate::args::Anchor;
 use crate::args::{AuditArgs, AuditCommand};
-
-/// A head that was noted earlier and kept where who can write the export cannot: so many events, the last with this hash.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Anchor {
-    /// Number of events; at least one.
-    pub count: u64,
-    /// Hash of the last of them.
-    pub hash: Digest,
-}
-
-impl Anchor {
-    /// Parses `COUNT:sha256:HEX`.
-    ///
-    /// # Errors
-    /// What it must look like.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let parts = text.split_once(':');
-        let parsed = parts.and_then(|(count, hash)| {
-            let count = count.parse().ok().filter(|count| *count > 0)?;
-            let hash = Digest::parse(hash).ok()?;
-            Some(Self { count, hash })
-        });
-        parsed.ok_or_else(|| "a head is COUNT:sha256:HEX, with a count of at least 1 and 64 hex digits".to_owned())
-    }
-}
 
 /// What a verified export is.
 #[derive(Clone, Debug, PartialEq, Eq)]

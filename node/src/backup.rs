@@ -23,8 +23,8 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::destination::{Destination, DestinationError};
 pub use self::manifest::{BackupManifest, FileRecord};
-use crate::clock::now;
 use crate::metrics::Metrics;
+use crate::time::now;
 
 /// How often the schedule is looked at.
 const LOOK_INTERVAL: Duration = Duration::from_secs(10);

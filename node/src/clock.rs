@@ -15,6 +15,8 @@ use tokio_util::sync::CancellationToken;
 use crate::raft::report::Reporter;
 use crate::raft::wire::MemberReport;
 use crate::raft::{Raft, handover, leadership};
+#[doc(hidden)]
+pub use crate::time::now;
 
 /// How far ahead a clock may be. Clocks that anybody keeps differ by milliseconds.
 const TOLERANCE: Duration = Duration::from_mins(1);
@@ -116,11 +118,6 @@ fn median<'t>(own: Timestamp, others: impl Iterator<Item = &'t Timestamp>) -> Ti
     let mut all: Vec<_> = others.copied().chain([own]).collect();
     all.sort_unstable();
     all.get((all.len() - 1) / 2).copied().unwrap_or(own)
-}
-
-/// What the clock of the machine shows, right or wrong.
-pub fn now() -> Timestamp {
-    Timestamp::from_millis(jiff::Timestamp::now().as_millisecond())
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ pub mod cursor;
 pub mod drafts;
 pub mod effective;
 pub mod entrance;
+mod gauges;
 pub mod health;
 pub mod history;
 pub mod identity;

@@ -13,7 +13,6 @@ use tracing_subscriber::fmt::format::{Format, Writer};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-use crate::args::LogFormat;
 use crate::http::trace::Trace;
 
 const VARIABLE: &str = "CONFMAN_LOG";
@@ -23,6 +22,15 @@ const UNLESS_NAMED: &str = "openraft=error";
 /// Keys that every line may have; a field of the same name is left out.
 const TRACE_ID: &str = "trace_id";
 const CORRELATION_ID: &str = "correlation_id";
+
+/// Form of the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum LogFormat {
+    /// One JSON object a line.
+    Json,
+    /// Lines for people.
+    Text,
+}
 
 /// Begins to log. Without a format people at a terminal get text, machines get JSON.
 ///

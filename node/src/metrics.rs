@@ -22,15 +22,32 @@ use confman_core::audit::AuditAction;
 use confman_core::ids::Timestamp;
 use confman_core::webhook::DeliveryResult;
 use confman_replication::write::{Answered, ProposeError};
+use confman_store::{StateMachine, StateReader, StoreStats, TypeConfig};
 use prometheus_client::registry::Registry;
 
-pub(crate) use self::http::taken;
 use self::register::Register;
 pub use self::register::Row;
-use crate::http::App;
+pub use self::writes::command_name;
 
 /// Content type of the exposition.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+type Raft = openraft::Raft<TypeConfig, StateMachine>;
+
+/// What the gauges are set from, collected by the caller for each scrape.
+pub(crate) struct Sample<'a> {
+    pub(crate) raft: &'a Raft,
+    pub(crate) state: &'a StateReader,
+    pub(crate) state_age: Option<Duration>,
+    pub(crate) stats: &'a StoreStats,
+    pub(crate) free_bytes: u64,
+    pub(crate) is_storage_full: bool,
+    pub(crate) public_requests: usize,
+    pub(crate) internal_requests: usize,
+    pub(crate) writes_in_flight: u64,
+    pub(crate) watchers: usize,
+    pub(crate) api_keys: usize,
+}
 
 /// Counters and gauges of a node. Cheap to clone.
 #[derive(Clone)]
@@ -189,26 +206,14 @@ impl Metrics {
         encode(&self.inner.registry).expect("writing to a string does not fail")
     }
 
-    /// The exposition, with gauges as of now.
-    pub fn expose(&self, app: &App) -> Result<String, std::fmt::Error> {
-        let Inner {
-            registry,
-            rows: _,
-            http,
-            writes,
-            raft,
-            store,
-            state,
-            webhooks: _,
-            backup: _,
-            tls: _,
-        } = &*self.inner;
-        http.sample(app);
-        writes.sample(app.proposer.in_flight());
-        raft.sample(app);
-        store.sample(&app.stats, &app.room);
-        state.sample(app);
-        encode(registry)
+    /// The exposition, with gauges set from `sample`.
+    pub(crate) fn render(&self, sample: &Sample<'_>) -> Result<String, std::fmt::Error> {
+        self.inner.http.sample(sample);
+        self.inner.writes.sample(sample.writes_in_flight);
+        self.inner.raft.sample(sample);
+        self.inner.store.sample(sample);
+        self.inner.state.sample(sample);
+        encode(&self.inner.registry)
     }
 }
 

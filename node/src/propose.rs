@@ -25,14 +25,18 @@ use tokio::time::{sleep, timeout};
 use self::group_commit::GroupCommit;
 use crate::applies::Applies;
 use crate::auth::credential::Credential;
-use crate::clock::{Clock, now};
+use crate::clock::Clock;
 use crate::http::trace::{Trace, traceparent};
 use crate::judge::Judge;
 use crate::metrics::Metrics;
-use crate::raft::forward::{Forwarded, Forwarder, timeouts};
+#[doc(hidden)]
+pub use crate::metrics::command_name;
+use crate::raft::forward::request::Forwarded;
+use crate::raft::forward::{Forwarder, timeouts};
 use crate::raft::{Raft, leadership};
 use crate::room::Room;
 use crate::spans::Span;
+use crate::time::now;
 
 /// On whose behalf a command is offered.
 #[derive(Clone, Debug)]
@@ -98,7 +102,9 @@ impl Proposer {
 
     /// Writes that wait for their commit now.
     pub(crate) fn in_flight(&self) -> u64 {
-        crate::metrics::taken(&self.inner.places, limits::WRITES.value)
+        limits::WRITES
+            .value
+            .saturating_sub(self.inner.places.available_permits()) as u64
     }
 
     /// Writes `command` and waits until it is committed and applied on the leader.
@@ -214,42 +220,5 @@ impl Proposer {
         let mut metrics = self.inner.raft.server_metrics();
         // Either way the caller looks again.
         let _ = timeout(limit, metrics.changed()).await;
-    }
-}
-
-/// Name of a command in metrics and logs.
-pub fn command_name(command: &Command) -> &'static str {
-    match command {
-        Command::InitialiseCluster(_) => "initialise-cluster",
-        Command::RegisterStampKey(_) => "register-stamp-key",
-        Command::DeclareNamespace(_) => "declare-namespace",
-        Command::ReleaseNamespace(_) => "release-namespace",
-        Command::SubmitRequest(_) => "submit-request",
-        Command::ApproveRequest(_) => "approve-request",
-        Command::RejectRequest(_) => "reject-request",
-        Command::WithdrawRequest(_) => "withdraw-request",
-        Command::PutEntry(_) => "put-entry",
-        Command::DeleteEntry(_) => "delete-entry",
-        Command::PutDraft(_) => "put-draft",
-        Command::DeleteDraft(_) => "delete-draft",
-        Command::OpenRequest(_) => "open-request",
-        Command::PublishApproved(_) => "publish-approved",
-        Command::RollBackEntry(_) => "roll-back-entry",
-        Command::PutNamespace(_) => "put-namespace",
-        Command::DeleteNamespace(_) => "delete-namespace",
-        Command::DescribeEntry(_) => "describe-entry",
-        Command::PutSchema(_) => "put-schema",
-        Command::SetIdentity(_) => "set-identity",
-        Command::GovernCluster(_) => "govern-cluster",
-        Command::AddStampKey(_) => "add-stamp-key",
-        Command::IssueApiKey(_) => "issue-api-key",
-        Command::RevokeApiKey(_) => "revoke-api-key",
-        Command::RecordDelivery(_) => "record-delivery",
-        Command::RecoverCluster(_) => "recover-cluster",
-        Command::CompareReplicas(_) => "compare-replicas",
-        Command::RaiseClusterVersion(_) => "raise-cluster-version",
-        #[cfg(feature = "next-version")]
-        Command::NextPutEntry(_) => "next-put-entry",
-        Command::NoteRotation(_) => "note-rotation",
     }
 }

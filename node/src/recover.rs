@@ -13,9 +13,9 @@ use confman_store::{NewCluster, RebuildError, Rebuilt};
 use crate::args::{BackupsArgs, NewClusterArgs, RecoverArgs, RestoreArgs};
 use crate::backup::Destination;
 use crate::backup::fetch::{self, Wanted};
-use crate::clock::now;
 use crate::http::audit::verify::walk_through;
 use crate::run::block_on;
+use crate::time::now;
 
 /// Lists the backups at a place, and says of each whether it can be restored, if that is asked.
 pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {

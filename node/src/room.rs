@@ -7,17 +7,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-use crate::raft::report::Reporter;
 use crate::raft::wire::MemberReport;
 
 /// How often the volume is looked at: at full speed a log grows by much less than the reserve in this time.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// How often a leader asks the others.
-const ASK_INTERVAL: Duration = Duration::from_secs(2);
 /// A small volume keeps at most this part of itself back.
 const LARGEST_PART: u64 = 8;
 
@@ -79,31 +75,21 @@ impl Room {
         self.inner.total.load(Ordering::Relaxed)
     }
 
-    /// Asks the other voters how full their volumes are, while this node leads, until `stop`: a node whose volume is full
-    /// stops, and a majority must not.
-    pub async fn ask_others(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) {
-        let mut ticks = tokio::time::interval(ASK_INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        while stop.run_until_cancelled(ticks.tick()).await.is_some() {
-            let others = if *leading.borrow() {
-                reporter.other_voters().await
-            } else {
-                Vec::new()
-            };
-            let was_short = self.inner.others_are_short.load(Ordering::Relaxed);
-            let is_short = |report: &MemberReport| {
-                let reserve = reserve(report.total_bytes, self.inner.reserve);
-                is_short(was_short, report.free_bytes, reserve)
-            };
-            let short = others.iter().flatten().filter(|report| is_short(report)).count();
-            let silent = others.iter().filter(|report| report.is_none()).count();
-            let are_short = are_too_many(short, silent, others.len() + 1);
-            if self.inner.others_are_short.swap(are_short, Ordering::Relaxed) != are_short {
-                tracing::warn!(
-                    are_short,
-                    "whether a majority of the nodes has room on their volumes has changed"
-                );
-            }
+    /// Notes the free space of the other voters: a node whose volume is full stops, and a majority must not.
+    pub(crate) fn note_others(&self, others: &[Option<MemberReport>]) {
+        let was_short = self.inner.others_are_short.load(Ordering::Relaxed);
+        let is_short = |report: &MemberReport| {
+            let reserve = reserve(report.total_bytes, self.inner.reserve);
+            is_short(was_short, report.free_bytes, reserve)
+        };
+        let short = others.iter().flatten().filter(|report| is_short(report)).count();
+        let silent = others.iter().filter(|report| report.is_none()).count();
+        let are_short = are_too_many(short, silent, others.len() + 1);
+        if self.inner.others_are_short.swap(are_short, Ordering::Relaxed) != are_short {
+            tracing::warn!(
+                are_short,
+                "whether a majority of the nodes has room on their volumes has changed"
+            );
         }
     }
 

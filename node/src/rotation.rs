@@ -20,10 +20,10 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
 use crate::auth::access::lineage;
-use crate::clock::now;
 use crate::judge::own_text;
 use crate::metrics::Metrics;
 use crate::propose::Proposer;
+use crate::time::now;
 
 /// Pause between two looks. What is due is days old, so it may become known an hour late.
 const LOOK_EVERY: Duration = Duration::from_hours(1);

@@ -19,6 +19,8 @@ use confman_core::value::{ConfigValue, ValueType};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hmac;
 
+pub use self::follow::Voters;
+
 /// Most keys in the file: the one that seals, and those that only open.
 const MAX_KEYS: usize = 16;
 /// Largest file in bytes.

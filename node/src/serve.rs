@@ -29,9 +29,9 @@ use self::answer::{Answer, Streams};
 use self::connections::{Connection, Latecomers};
 use self::patience::Patient;
 use crate::auth::certificates::Chain;
-use crate::http::call::{PeerCertificates, RemoteAddress};
 use crate::http::linger;
 use crate::metrics::Metrics;
+use crate::remote::{PeerCertificates, RemoteAddress};
 use crate::shares::Shares;
 use crate::tls::{Live, refusal};
 

@@ -23,8 +23,8 @@ use tokio::sync::watch;
 use tokio::task::{Id, JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-use crate::clock::now;
 use crate::metrics::Metrics;
+use crate::time::now;
 use crate::tls::TlsError;
 
 use self::address::AddressRules;

@@ -11,7 +11,7 @@ use ring::signature::{Ed25519KeyPair, KeyPair as _};
 use serde_json::{Value, json};
 
 use super::kept::kept;
-use crate::clock::now;
+use crate::time::now;
 
 /// Names of the people, in lower case: admins of `/`, and so of everything.
 pub(super) const NAMES: [&str; 2] = ["ada", "bob"];

@@ -1,6 +1,6 @@
 //! One authenticated request on its way to a handler: who, which route, which query.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,11 +16,12 @@ use http::{HeaderMap, Uri, Version};
 
 use super::trace::Trace;
 use super::work::Work;
-use crate::auth::certificates::Chain;
 use crate::auth::credential::Credential;
 use crate::auth::known::Known;
 use crate::propose::Origin;
 use crate::read::ReadError;
+#[doc(hidden)]
+pub use crate::remote::{PeerCertificates, RemoteAddress};
 use crate::serve::connections::Connection;
 use crate::shares::Share;
 
@@ -36,22 +37,6 @@ pub enum Caller {
     /// The operator, by the certificate of its connection.
     Courier,
 }
-
-/// Peer address of a connection, put into each of its requests.
-#[derive(Clone, Copy, Debug)]
-pub struct RemoteAddress(pub IpAddr);
-
-impl RemoteAddress {
-    /// Where a request comes from.
-    pub fn of(head: &Parts) -> IpAddr {
-        let address = head.extensions.get::<Self>().map(|Self(address)| *address);
-        address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
-    }
-}
-
-/// What the client of a connection proved to hold the key of, put into each of its requests.
-#[derive(Clone, Debug)]
-pub struct PeerCertificates(pub Chain);
 
 /// A request that passed the entrance.
 pub struct Call {

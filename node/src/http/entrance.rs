@@ -17,7 +17,7 @@ use http::request::Parts;
 use http::{HeaderMap, Request, Response};
 use tokio::time::{Instant, sleep};
 
-use super::call::{Call, Caller, RemoteAddress};
+use super::call::{Call, Caller};
 use super::observe::Observed;
 use super::trace::Trace;
 use super::work::Work;
@@ -25,6 +25,7 @@ use super::{
     App, SharedApp, admin, audit, backups, config, drafts, effective, health, history, identity, internal, keys, login,
     namespaces, poll, projection, publish_requests, reply, rollback, schemas, stamp_keys, watch, whoami,
 };
+use crate::remote::RemoteAddress;
 use crate::serve::connections::Connection;
 use crate::shares::Share;
 

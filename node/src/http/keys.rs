@@ -18,7 +18,7 @@ use super::call::{Call, not_found, storage_problem};
 use super::{body, cursor, reply, write};
 use crate::auth::access::{Namespaces, may};
 use crate::auth::api_keys::{digest_of, generate};
-use crate::clock::now;
+use crate::time::now;
 
 const PREFIX: &str = "/api/v1/keys/";
 

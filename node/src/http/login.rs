@@ -9,11 +9,12 @@ use http::header::AUTHORIZATION;
 use http::request::Parts;
 use http::{HeaderMap, HeaderName, HeaderValue};
 
-use super::call::{Caller, PeerCertificates, RemoteAddress};
+use super::call::Caller;
 use crate::auth::authenticator::{Authenticator, LoginError};
 use crate::auth::credential::Credential;
 use crate::auth::issuers::TokenError;
 use crate::auth::jws::JwsError;
+use crate::remote::{PeerCertificates, RemoteAddress};
 
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 const API_KEY_FIELD: &str = "X-API-Key";

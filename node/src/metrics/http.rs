@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use confman_api::limits;
 use confman_api::problem::ProblemType;
-use tokio::sync::Semaphore;
 
+use super::Sample;
 use super::register::{Counters, Latencies, Level, Levels, Register, set};
-use crate::http::App;
 
 pub(super) struct HttpMetrics {
     requests: Counters<3>,
@@ -55,19 +54,17 @@ impl HttpMetrics {
         self.problems.count([kind.name()]);
     }
 
-    pub(super) fn sample(&self, app: &App) {
-        let ports = [("public", &app.public_places), ("internal", &app.internal_places)];
-        for (port, places) in ports {
-            self.in_flight.set([port], places.taken() as u64);
+    pub(super) fn sample(&self, sample: &Sample<'_>) {
+        let ports = [
+            ("public", sample.public_requests),
+            ("internal", sample.internal_requests),
+        ];
+        for (port, requests) in ports {
+            self.in_flight.set([port], requests as u64);
             self.limit.set([port], limits::REQUESTS.value as u64);
         }
-        set(&self.watchers, app.feed.watchers() as u64);
+        set(&self.watchers, sample.watchers as u64);
     }
-}
-
-/// Places of `limit` that are not free.
-pub(crate) fn taken(places: &Semaphore, limit: usize) -> u64 {
-    limit.saturating_sub(places.available_permits()) as u64
 }
 
 fn class(status: u16) -> &'static str {

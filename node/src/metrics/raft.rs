@@ -10,8 +10,7 @@ use prometheus_client::metrics::counter::Counter;
 use tokio_util::sync::CancellationToken;
 
 use super::register::{Age, Level, Levels, Register, set, set_age};
-use crate::http::App;
-use crate::raft::Raft;
+use super::{Raft, Sample};
 
 /// A voter that has acknowledged nothing for this long is not heard: longer than the longest election timeout.
 const HEARD_WITHIN: Duration = Duration::from_secs(3);
@@ -86,10 +85,9 @@ impl RaftMetrics {
         }
     }
 
-    pub(super) fn sample(&self, app: &App) {
-        // Before the borrow: the age is looked up in the same place, which must not be borrowed twice at once.
-        set_age(&self.state_age, app.reader.state_age());
-        let metrics = app.raft.metrics();
+    pub(super) fn sample(&self, sample: &Sample<'_>) {
+        set_age(&self.state_age, sample.state_age);
+        let metrics = sample.raft.metrics();
         let metrics = metrics.borrow_watched();
         let index = |log_id: Option<LogId>| log_id.map_or(0, |log_id| log_id.index);
         for state in STATES {

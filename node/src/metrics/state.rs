@@ -3,8 +3,8 @@
 use confman_core::causes::with_causes;
 use confman_core::publish_request::RequestState;
 
+use super::Sample;
 use super::register::{Level, Register, set};
-use crate::http::App;
 
 /// Open requests are counted up to here, so that reading the metrics stays cheap.
 const MOST_COUNTED: usize = 10_000;
@@ -30,10 +30,10 @@ impl StateMetrics {
         }
     }
 
-    pub(super) fn sample(&self, app: &App) {
-        let state = app.reader.state();
+    pub(super) fn sample(&self, sample: &Sample<'_>) {
+        let state = sample.state;
         set(&self.namespaces, state.namespaces().len() as u64);
-        set(&self.api_keys, app.authenticator.key_count() as u64);
+        set(&self.api_keys, sample.api_keys as u64);
         match state.read(|view| view.count_requests(RequestState::PendingReview, MOST_COUNTED)) {
             Ok(open) => set(&self.open_requests, open as u64),
             Err(error) => tracing::warn!(error = with_causes(&error), "open requests cannot be counted"),

@@ -2,11 +2,10 @@
 
 use std::sync::atomic::Ordering;
 
-use confman_store::StoreStats;
 use prometheus_client::metrics::counter::Counter;
 
+use super::Sample;
 use super::register::{Level, Register, set};
-use crate::room::Room;
 
 pub(super) struct StoreMetrics {
     free_bytes: Level,
@@ -42,9 +41,10 @@ impl StoreMetrics {
         }
     }
 
-    pub(super) fn sample(&self, stats: &StoreStats, room: &Room) {
-        set(&self.free_bytes, room.free_bytes());
-        set(&self.is_full, u64::from(room.is_short()));
+    pub(super) fn sample(&self, sample: &Sample<'_>) {
+        let stats = sample.stats;
+        set(&self.free_bytes, sample.free_bytes);
+        set(&self.is_full, u64::from(sample.is_storage_full));
         set(&self.log_bytes, stats.log_disk_bytes());
         set(&self.state_bytes, stats.state_disk_bytes());
         set(&self.memory_bytes, stats.rocksdb_memory_bytes());

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use confman_api::limits;
 use confman_core::audit::AuditAction;
+use confman_core::proposal::Command;
 use confman_replication::write::{Answered, ProposeError};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -133,6 +134,43 @@ impl WriteMetrics {
     pub(super) fn sample(&self, in_flight: u64) {
         set(&self.in_flight, in_flight);
         set(&self.limit, limits::WRITES.value as u64);
+    }
+}
+
+/// Name of a command in metrics and logs.
+pub fn command_name(command: &Command) -> &'static str {
+    match command {
+        Command::InitialiseCluster(_) => "initialise-cluster",
+        Command::RegisterStampKey(_) => "register-stamp-key",
+        Command::DeclareNamespace(_) => "declare-namespace",
+        Command::ReleaseNamespace(_) => "release-namespace",
+        Command::SubmitRequest(_) => "submit-request",
+        Command::ApproveRequest(_) => "approve-request",
+        Command::RejectRequest(_) => "reject-request",
+        Command::WithdrawRequest(_) => "withdraw-request",
+        Command::PutEntry(_) => "put-entry",
+        Command::DeleteEntry(_) => "delete-entry",
+        Command::PutDraft(_) => "put-draft",
+        Command::DeleteDraft(_) => "delete-draft",
+        Command::OpenRequest(_) => "open-request",
+        Command::PublishApproved(_) => "publish-approved",
+        Command::RollBackEntry(_) => "roll-back-entry",
+        Command::PutNamespace(_) => "put-namespace",
+        Command::DeleteNamespace(_) => "delete-namespace",
+        Command::DescribeEntry(_) => "describe-entry",
+        Command::PutSchema(_) => "put-schema",
+        Command::SetIdentity(_) => "set-identity",
+        Command::GovernCluster(_) => "govern-cluster",
+        Command::AddStampKey(_) => "add-stamp-key",
+        Command::IssueApiKey(_) => "issue-api-key",
+        Command::RevokeApiKey(_) => "revoke-api-key",
+        Command::RecordDelivery(_) => "record-delivery",
+        Command::RecoverCluster(_) => "recover-cluster",
+        Command::CompareReplicas(_) => "compare-replicas",
+        Command::RaiseClusterVersion(_) => "raise-cluster-version",
+        #[cfg(feature = "next-version")]
+        Command::NextPutEntry(_) => "next-put-entry",
+        Command::NoteRotation(_) => "note-rotation",
     }
 }
 

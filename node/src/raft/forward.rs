@@ -1,13 +1,13 @@
 //! Writes on their way from a follower to the leader: one stream a leader, many writes a frame, answers as they come.
 
 mod lane;
-mod serve;
+pub(crate) mod request;
+pub(crate) mod serve;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bytes::Bytes;
 use confman_api::limits;
 use confman_replication::write::{Attempt, FORWARD_GRACE, Forwarding, Timeouts};
 use confman_store::Member;
@@ -17,10 +17,8 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use self::request::Forwarded;
 use super::peers::Peers;
-use crate::auth::credential::Credential;
-
-pub(crate) use serve::{Leader, serve};
 
 /// The documented limits of a write.
 pub(crate) fn timeouts() -> Timeouts {
@@ -28,16 +26,6 @@ pub(crate) fn timeouts() -> Timeouts {
         leader_wait: limits::LEADER_WAIT.time(),
         commit: limits::WRITE_TIME.time(),
     }
-}
-
-/// A write for the leader.
-pub(crate) struct Forwarded {
-    /// The encoded proposal.
-    pub(crate) proposal: Bytes,
-    /// What its caller was authenticated by.
-    pub(crate) credential: Credential,
-    /// Trace context of the span that it is a part of; none while spans are off.
-    pub(crate) traceparent: Option<String>,
 }
 
 /// One write that waits to be sent.

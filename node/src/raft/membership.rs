@@ -7,7 +7,7 @@
 //! Who was removed stays in the state for ever and never joins again. So a vote that it gives, having forgotten earlier ones,
 //! counts in no set of voters but those before its end, and a majority of those needs another member that knows of the end.
 
-mod error;
+pub(super) mod error;
 mod upkeep;
 
 use std::collections::BTreeSet;

@@ -9,18 +9,22 @@ use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use confman_store::types::NodeId;
 use confman_store::{Member, StateReader, StoreStats};
 use openraft::async_runtime::WatchReceiver as _;
-use tokio::time::timeout;
+use tokio::sync::watch;
+use tokio::time::{MissedTickBehavior, timeout};
+use tokio_util::sync::CancellationToken;
 
 use super::Raft;
 use super::peers::Peers;
 use super::status::role_of;
 use super::wire::{Frame, MemberReport};
-use crate::clock::now;
 use crate::room::Room;
-use crate::secrets::Secrets;
+use crate::secrets::{Secrets, Voters};
+use crate::time::now;
 
 /// A member that does not answer for this long is shown without a report.
 const PATIENCE: Duration = Duration::from_secs(1);
+/// How often a leader asks the others for their free space.
+const FREE_SPACE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Reports on this node, and asks the others for theirs. Cheap to clone.
 #[derive(Clone)]
@@ -135,6 +139,29 @@ impl Reporter {
         let mut client = self.peers.member(id, member)?.control;
         let answer = timeout(PATIENCE, client.report(Frame::default())).await.ok()?.ok()?;
         answer.into_inner().read().ok()
+    }
+}
+
+impl Voters for Reporter {
+    async fn key_names(&self) -> Vec<Vec<String>> {
+        let reports = self.other_voters().await.into_iter().flatten();
+        reports.map(|report| report.sealing_keys).collect()
+    }
+}
+
+impl Room {
+    /// Asks the other voters how full their volumes are, while this node leads, until `stop`.
+    pub async fn ask_others(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) {
+        let mut ticks = tokio::time::interval(FREE_SPACE_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        while stop.run_until_cancelled(ticks.tick()).await.is_some() {
+            let others = if *leading.borrow() {
+                reporter.other_voters().await
+            } else {
+                Vec::new()
+            };
+            self.note_others(&others);
+        }
     }
 }
 

@@ -16,8 +16,8 @@ use super::Raft;
 use super::channel::without_brackets;
 use super::freshness::Freshness;
 use super::wire::sender;
-use crate::http::call::PeerCertificates;
 use crate::metrics::Metrics;
+use crate::remote::PeerCertificates;
 use crate::tls::is_for_host;
 
 /// Who has not heard of a leader for this long may have missed who is a member: longer than the longest election timeout, unless that was

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::Raft;
-use super::forward;
+use super::forward::serve::{Leader, serve};
 use super::freshness::Freshness;
 use super::membership::Membership;
 use super::memory::Ballot;
@@ -130,13 +130,13 @@ impl Peer for PeerService {
 
     async fn forward(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frames>, Status> {
         let from = sender(request.metadata()).ok_or_else(|| Status::invalid_argument("the sender is missing"))?;
-        let leader = forward::Leader {
+        let leader = Leader {
             proposer: self.proposer.clone(),
             authenticator: Arc::clone(&self.authenticator),
             membership: self.membership.clone(),
             stop: self.stop.clone(),
         };
-        let answers = forward::serve(leader, from, request.into_inner());
+        let answers = serve(leader, from, request.into_inner());
         Ok(Response::new(Box::pin(answers)))
     }
 

@@ -19,7 +19,7 @@ pub use self::proto::{
     ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame, HelloRequest, HelloResponse,
     MemberReport, MembershipRequest, MembershipResponse, MembershipState, SnapshotFilesThere,
 };
-use super::membership::{Changed, MembershipError};
+use super::membership::error::{Changed, MembershipError};
 
 /// Largest frame: an append of 1 MiB may carry one entry that is larger.
 pub const MAX_FRAME_BYTES: usize = 64 * 1024 * 1024;

@@ -9,10 +9,15 @@ use confman_core::causes::with_causes;
 use tokio_util::sync::CancellationToken;
 
 use super::{Keys, Secrets};
-use crate::raft::report::Reporter;
 
 /// A mounted Secret changes a minute after it was written; looking more often than this gains nothing.
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
+
+/// The other voters of the cluster.
+pub trait Voters: Send + Sync {
+    /// The names of the encryption keys of each one that answers.
+    fn key_names(&self) -> impl Future<Output = Vec<Vec<String>>> + Send;
+}
 
 impl Secrets {
     /// Reads the file at `path`: lines of `NAME:BASE64`, the first seals, all open. Without a file that can be used the node
@@ -25,7 +30,7 @@ impl Secrets {
     }
 
     /// Takes up what changes in that file, until `stop`. What cannot be used is logged, and the last keys stay in use.
-    pub async fn follow(self, path: PathBuf, reporter: Reporter, stop: CancellationToken) {
+    pub async fn follow(self, path: PathBuf, voters: impl Voters, stop: CancellationToken) {
         let mut told = None;
         while stop.run_until_cancelled(tokio::time::sleep(LOOK_AGAIN)).await.is_some() {
             let file = path.clone();
@@ -35,7 +40,7 @@ impl Secrets {
             match found {
                 Ok(keys) => {
                     told = None;
-                    self.take_up(keys, &reporter).await;
+                    self.take_up(keys, &voters).await;
                 }
                 Err(error) => {
                     let error = with_causes(&error);
@@ -48,12 +53,11 @@ impl Secrets {
         }
     }
 
-    async fn take_up(&self, mut keys: Keys, reporter: &Reporter) {
+    async fn take_up(&self, mut keys: Keys, voters: &impl Voters) {
         let before = self.current_name();
         if let Some(before) = before.as_ref().filter(|before| keys.waits_behind(before)) {
-            let others = reporter.other_voters().await;
-            let have = others.iter().flatten().map(|report| report.sealing_keys.as_slice());
-            if !keys.is_known_to_all(have) {
+            let others = voters.key_names().await;
+            if !keys.is_known_to_all(others.iter().map(Vec::as_slice)) {
                 keys.current.clone_from(before);
             }
         }

@@ -64,7 +64,7 @@ impl PublicPort {
             let known = Arc::clone(&known);
             async move {
                 match request.extensions().get::<PeerCertificates>() {
-                    Some(PeerCertificates(chain)) => match known.authenticate(chain, crate::clock::now()) {
+                    Some(PeerCertificates(chain)) => match known.authenticate(chain, crate::time::now()) {
                         Ok(holder) => holder.login.principal.to_string(),
                         Err(error) => error.to_string(),
                     },

@@ -6,7 +6,7 @@ use rcgen::{
 };
 
 use super::*;
-use crate::clock::now;
+use crate::time::now;
 
 type Authority = CertifiedIssuer<'static, KeyPair>;
 

@@ -9,7 +9,7 @@ use serde_json::json;
 use self::server::{Mood, Server, Signer};
 use super::*;
 use crate::auth::service_accounts::tests::mounted;
-use crate::clock::now;
+use crate::time::now;
 
 /// Asks as often as it is told to.
 const EAGER: Pace = Pace {

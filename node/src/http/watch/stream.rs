@@ -21,9 +21,9 @@ use crate::auth::authenticator::{Authenticator, LoginError};
 use crate::auth::credential::Credential;
 use crate::auth::issuers::TokenError;
 use crate::auth::known::Known;
-use crate::clock::now;
 use crate::http::App;
 use crate::http::call::{Call, Caller};
+use crate::time::now;
 use crate::watch::{Change, Feed, Start, Step, Watcher};
 
 const HEARTBEAT: Bytes = Bytes::from_static(b":\n\n");

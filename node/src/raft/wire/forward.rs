@@ -6,7 +6,7 @@ use rustls::pki_types::CertificateDer;
 
 use super::ForwardItem;
 use crate::auth::credential::Credential;
-use crate::raft::forward::Forwarded;
+use crate::raft::forward::request::Forwarded;
 
 impl ForwardItem {
     /// The item `id` of its stream.

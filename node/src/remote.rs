@@ -1,0 +1,23 @@
+//! The remote end of a connection, as request extensions.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use http::request::Parts;
+
+use crate::auth::certificates::Chain;
+
+/// Peer address of a connection, put into each of its requests.
+#[derive(Clone, Copy, Debug)]
+pub struct RemoteAddress(pub IpAddr);
+
+impl RemoteAddress {
+    /// Where a request comes from.
+    pub fn of(head: &Parts) -> IpAddr {
+        let address = head.extensions.get::<Self>().map(|Self(address)| *address);
+        address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
+    }
+}
+
+/// What the client of a connection proved to hold the key of, put into each of its requests.
+#[derive(Clone, Debug)]
+pub struct PeerCertificates(pub Chain);
