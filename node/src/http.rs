@@ -1,48 +1,17 @@
 //! The HTTP side of a node: one route table (in the contract), one entrance for every request, one handler a route.
 
-pub mod admin;
-pub mod audit;
-pub mod backups;
-pub mod body;
-pub mod call;
-pub mod config;
-pub mod cursor;
-pub mod drafts;
-pub mod effective;
-pub mod entrance;
+pub mod extract;
 mod gauges;
-pub mod health;
-pub mod history;
-pub mod identity;
-pub mod internal;
-pub mod keys;
-pub mod linger;
-pub mod login;
-pub mod named;
-pub mod namespaces;
-pub mod negotiate;
-mod observe;
-pub mod poll;
-pub mod projection;
-pub mod publish_requests;
-pub mod render;
-pub mod reply;
-pub mod rollback;
-pub mod schemas;
-pub mod stamp_keys;
-pub mod trace;
-pub mod watch;
-pub mod whoami;
-pub mod work;
-pub mod write;
+pub mod middleware;
+pub mod response;
+pub mod router;
+pub mod routes;
 
 use std::sync::Arc;
 use std::time::Instant;
 
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
-#[doc(hidden)]
-pub use confman_api::target;
 use confman_core::causes::with_causes;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -53,24 +22,37 @@ use confman_schema::Holding;
 use confman_store::{SnapshotView, StoreStats};
 use tokio::sync::Semaphore;
 
-use self::call::{Call, read_problem, storage_problem};
-use self::work::Places;
+use self::extract::call::{Call, read_problem, storage_problem};
+use self::extract::work::Places;
 use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
-use crate::backup::Backups;
-use crate::judge::Judge;
-use crate::metrics::Metrics;
-use crate::propose::Proposer;
+use crate::net::shares::Shares;
 use crate::raft::Raft;
 use crate::raft::bootstrap::Bootstrap;
+use crate::raft::disk_space::Room;
 use crate::raft::membership::Membership;
+use crate::raft::propose::Proposer;
+use crate::raft::read::{Reader, Seen};
 use crate::raft::report::Reporter;
-use crate::read::{Reader, Seen};
-use crate::room::Room;
-use crate::rotation::Rotation;
+use crate::raft::validate::Judge;
 use crate::secrets::{Place, Secrets};
-use crate::shares::Shares;
-use crate::watch::Feed;
+use crate::tasks::backup::Backups;
+use crate::tasks::rotation::Rotation;
+use crate::tasks::watch::Feed;
+use crate::telemetry::metrics::Metrics;
+
+// Paths of 0.1.0.
+#[doc(hidden)]
+pub use {
+    self::extract::{body, call, cursor, named, work},
+    self::middleware::login,
+    self::response::{negotiate, render, reply},
+    self::router as entrance,
+    self::routes::*,
+    crate::net::linger,
+    crate::telemetry::trace,
+    confman_api::target,
+};
 
 /// What handlers need of the node.
 pub struct App {

@@ -1,43 +1,32 @@
 //! One node of a Confman cluster: Raft between nodes, HTTP towards clients and the operator.
 //!
-//! [`node`] puts the parts together; [`propose`] is the one write path and [`read`] the one read path that every route
-//! uses. Rules are in `confman-core`, storage in `confman-store`, the HTTP contract in `confman-api`.
+//! Imports point down: [`cli`], [`node`], [`http`], [`tasks`], [`raft`], then [`auth`], [`secrets`] and [`net`], then
+//! [`telemetry`] and [`time`]. [`raft::propose`] is the one write path and [`raft::read`] the one read path.
+//! Rules are in `confman-core`, storage in `confman-store`, the HTTP contract in `confman-api`.
 
 #![allow(
     clippy::result_large_err,
     reason = "a problem ends its request; boxing it would cost every handler more than the copy costs"
 )]
 
-pub mod applies;
-pub mod args;
-pub mod audit;
 pub mod auth;
-pub mod backup;
-pub mod clock;
-pub mod dev;
-pub mod healthcheck;
+pub mod cli;
 pub mod http;
-pub mod judge;
-pub mod keys;
-pub mod logs;
-pub mod metrics;
+pub mod net;
 pub mod node;
-pub mod propose;
 pub mod raft;
-pub mod read;
-pub mod recover;
-pub mod remote;
-pub mod room;
-pub mod rotation;
-pub mod run;
 pub mod secrets;
-pub mod serve;
-pub mod shares;
-pub mod spans;
+pub mod tasks;
+pub mod telemetry;
 pub mod time;
-pub mod tls;
-pub mod watch;
-pub mod webhooks;
 
+// Paths of 0.1.0.
 #[doc(hidden)]
-pub use confman_schema as schema;
+pub use {
+    cli::{args, audit, dev, healthcheck, keys, recover, run},
+    confman_schema as schema,
+    net::{serve, shares, tls},
+    raft::{clock_skew as clock, disk_space as room, propose, read, validate as judge},
+    tasks::{backup, rotation, watch, webhooks},
+    telemetry::{applies, logs, metrics, spans},
+};

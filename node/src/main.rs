@@ -3,8 +3,8 @@
 use std::process::ExitCode;
 
 use clap::Parser as _;
-use confman_node::args::{Args, Command};
-use confman_node::{audit, dev, healthcheck, keys, recover, run};
+use confman_node::cli::args::{Args, Command};
+use confman_node::cli::{audit, dev, healthcheck, keys, recover, run};
 
 /// Also for the databases, which are C++. Requests make and drop buffers of many sizes; the allocator of the C library takes longer.
 #[global_allocator]

@@ -1,9 +1,11 @@
-//! Raft between nodes: settings, network, server, bootstrap, membership, snapshots, handover.
+//! Raft between nodes: the write and read paths, network, server, bootstrap, membership, snapshots, handover.
 
 pub mod bootstrap;
 pub mod call_error;
 pub mod channel;
+pub mod clock_skew;
 pub mod comparison;
+pub mod disk_space;
 pub mod forward;
 pub mod freshness;
 pub mod handover;
@@ -12,12 +14,15 @@ pub mod membership;
 pub mod memory;
 pub mod network;
 pub mod peers;
+pub mod propose;
+pub mod read;
 pub mod report;
 pub mod senders;
 pub mod server;
 pub mod snapshots;
 pub mod status;
 pub mod upgrade;
+pub mod validate;
 pub mod wire;
 
 #[doc(hidden)]

@@ -1,7 +1,7 @@
 //! Collects the gauges of a node's parts for a scrape.
 
 use super::App;
-use crate::metrics::{Metrics, Sample};
+use crate::telemetry::metrics::{Metrics, Sample};
 
 impl Metrics {
     /// The exposition, with gauges as of now.

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use confman_core::ids::ClusterId;
 use confman_store::OpenError;
 
+use crate::net::tls::TlsError;
 use crate::raft::SettingsError;
 use crate::raft::memory::Forgotten;
-use crate::tls::TlsError;
 
 /// Why a node cannot start.
 #[derive(Debug, thiserror::Error)]

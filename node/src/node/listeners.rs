@@ -8,14 +8,14 @@ use tonic::service::interceptor::InterceptedService;
 use super::parts::Parts;
 use super::ports::Sockets;
 use super::{NodeOptions, StartError, Tasks};
-use crate::http::entrance;
+use crate::http::router::router;
+use crate::net::serve::{self, Listener};
+use crate::net::tls::{NodeCertificate, PublicCertificate};
 use crate::raft::senders::Senders;
 use crate::raft::server::PeerService;
 use crate::raft::service::bootstrap_server::BootstrapServer;
 use crate::raft::service::peer_server::PeerServer;
 use crate::raft::wire::{CheckHeaders, MAX_FRAME_BYTES, Speaker};
-use crate::serve::{self, Listener};
-use crate::tls::{NodeCertificate, PublicCertificate};
 
 impl Parts {
     /// Starts every port. Peers are served until Raft has stopped, everybody else until the node begins to stop.
@@ -35,8 +35,8 @@ impl Parts {
         };
         let peer_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_server));
         let peer = listener("peer", sockets.peer, peer_tls, self.peer_router(speaker));
-        let public = entrance::router(Arc::clone(&self.app), Port::Public);
-        let metrics = entrance::router(Arc::clone(&self.app), Port::Metrics);
+        let public = router(Arc::clone(&self.app), Port::Public);
+        let metrics = router(Arc::clone(&self.app), Port::Metrics);
         spawn(&self.background, peer);
         spawn(&self.background, listener("metrics", sockets.metrics, None, metrics));
         let people = self.app.authenticator.people();
@@ -53,7 +53,7 @@ impl Parts {
             return Ok(());
         };
         if let Some(socket) = sockets.internal {
-            let internal = entrance::router(Arc::clone(&self.app), Port::Internal);
+            let internal = router(Arc::clone(&self.app), Port::Internal);
             let server = Some(Arc::clone(&tls.internal_server));
             spawn(&self.clients, listener("internal", socket, server, internal));
         }

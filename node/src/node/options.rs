@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use confman_core::ids::ClusterId;
 
-use crate::backup::Destination;
+use crate::net::tls::TlsFolder;
 use crate::raft::Pace;
-use crate::tls::TlsFolder;
+use crate::tasks::backup::Destination;
 
 /// Where the API keys come from.
 #[derive(Clone, Debug)]
@@ -70,7 +70,7 @@ pub struct NodeOptions {
     /// How many backups are kept.
     pub backup_keep: usize,
     /// How webhooks are sent.
-    pub webhooks: crate::webhooks::Options,
+    pub webhooks: crate::tasks::webhooks::Options,
     /// Sizes of the store.
     pub store: confman_store::Options,
 }

@@ -11,30 +11,30 @@ use tokio_util::sync::CancellationToken;
 
 use super::authentication::authenticator;
 use super::{Addresses, NodeOptions, StartError, Tasks};
-use crate::applies::Applies;
 use crate::auth::api_keys::ApiKeys;
-use crate::backup::{BackupOptions, Backups};
-use crate::clock::Clock;
-use crate::http::work::Places;
+use crate::http::extract::work::Places;
 use crate::http::{App, SharedApp};
-use crate::judge::Judge;
-use crate::metrics::Metrics;
-use crate::propose::{Checks, Proposer};
+use crate::net::shares::Shares;
 use crate::raft::Raft;
 use crate::raft::bootstrap::{Bootstrap, BootstrapOptions, BootstrapParts};
+use crate::raft::clock_skew::Clock;
+use crate::raft::disk_space::Room;
 use crate::raft::forward::Forwarder;
 use crate::raft::freshness::Freshness;
 use crate::raft::membership::Membership;
 use crate::raft::memory::Ballot;
 use crate::raft::peers::Peers;
+use crate::raft::propose::{Checks, Proposer};
+use crate::raft::read::Reader;
 use crate::raft::report::Reporter;
-use crate::read::Reader;
-use crate::room::Room;
-use crate::rotation::Rotation;
-use crate::shares::Shares;
-use crate::watch::Feed;
-use crate::webhooks;
-use crate::webhooks::outbox::Outbox;
+use crate::raft::validate::Judge;
+use crate::tasks::backup::{BackupOptions, Backups};
+use crate::tasks::rotation::Rotation;
+use crate::tasks::watch::Feed;
+use crate::tasks::webhooks;
+use crate::tasks::webhooks::outbox::Outbox;
+use crate::telemetry::applies::Applies;
+use crate::telemetry::metrics::Metrics;
 
 /// What of the store is not Raft's own.
 pub(super) struct Volume {

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use tokio::net::TcpListener;
 
 use super::{Addresses, NodeOptions, StartError};
-use crate::serve;
+use crate::net::serve;
 
 /// The bound sockets, before anything is served on them.
 pub(super) struct Sockets {

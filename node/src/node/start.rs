@@ -8,14 +8,14 @@ use confman_store::{LogStore, StateMachine, Store};
 use super::parts::{Parts, Volume};
 use super::ports::bind;
 use super::{ApiKeySource, Node, NodeOptions, StartError, Tasks};
-use crate::judge::Judge;
+use crate::net::tls::{NodeCertificate, TlsFolder};
 use crate::raft::channel::Connector;
 use crate::raft::memory::OwnMemory;
 use crate::raft::peers::Peers;
+use crate::raft::validate::Judge;
 use crate::raft::wire::Speaker;
 use crate::raft::{self, Raft};
 use crate::secrets::Secrets;
-use crate::tls::{NodeCertificate, TlsFolder};
 
 pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     let store = open(&options).await?;

@@ -29,9 +29,9 @@ use tonic::{Request, Response, Status};
 
 use super::Raft;
 use super::peers::Peers;
+use super::propose::{Answered, Origin, ProposeError, Proposer};
 use super::service::bootstrap_client::BootstrapClient;
 use super::wire::{CallHeaders, Frame, HelloRequest, HelloResponse};
-use crate::propose::{Answered, Origin, ProposeError, Proposer};
 
 /// One question to one peer; it is asked again with the next call of the courier.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);

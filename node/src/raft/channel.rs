@@ -14,7 +14,7 @@ use tokio_rustls::TlsConnector;
 use tokio_util::either::Either;
 use tonic::transport::{Channel, Endpoint};
 
-use crate::tls::Live;
+use crate::net::tls::Live;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// A handshake costs both sides CPU, which a busy machine may not have at once.

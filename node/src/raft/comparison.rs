@@ -12,10 +12,10 @@ use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
+use super::propose::Proposer;
 use super::report::Reporter;
 use super::wire::MemberReport;
-use crate::metrics::Metrics;
-use crate::propose::Proposer;
+use crate::telemetry::metrics::Metrics;
 
 /// What a leader compares with.
 pub struct Comparer {

@@ -14,10 +14,10 @@ use tokio::time::{MissedTickBehavior, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::Raft;
+use super::disk_space::Room;
 use super::peers::Peers;
 use super::status::role_of;
 use super::wire::{Frame, MemberReport};
-use crate::room::Room;
 use crate::secrets::{Secrets, Voters};
 use crate::time::now;
 

@@ -16,9 +16,9 @@ use super::Raft;
 use super::channel::without_brackets;
 use super::freshness::Freshness;
 use super::wire::sender;
-use crate::metrics::Metrics;
-use crate::remote::PeerCertificates;
-use crate::tls::is_for_host;
+use crate::net::remote::PeerCertificates;
+use crate::net::tls::is_for_host;
+use crate::telemetry::metrics::Metrics;
 
 /// Who has not heard of a leader for this long may have missed who is a member: longer than the longest election timeout, unless that was
 /// raised; then nobody stands for election any sooner.

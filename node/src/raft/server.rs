@@ -1,5 +1,5 @@
 //! Server side of the peers' service: decodes, hands to openraft, encodes. Headers are checked before (see
-//! [`super::wire::CheckHeaders`]), certificates in the handshake (see [`crate::tls`]) and against the membership (see
+//! [`super::wire::CheckHeaders`]), certificates in the handshake (see [`crate::net::tls`]) and against the membership (see
 //! [`super::senders`]).
 
 use std::collections::VecDeque;
@@ -25,11 +25,11 @@ use super::forward::serve::{Leader, serve};
 use super::freshness::Freshness;
 use super::membership::Membership;
 use super::memory::Ballot;
+use super::propose::Proposer;
 use super::report::Reporter;
 use super::service::peer_server::Peer;
 use super::wire::{Frame, MembershipRequest, MembershipResponse, SnapshotFilesThere, sender};
 use crate::auth::authenticator::Authenticator;
-use crate::propose::Proposer;
 
 /// What the peers' service needs of the node.
 #[derive(Clone)]

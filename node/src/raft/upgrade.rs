@@ -10,9 +10,9 @@ use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
+use super::propose::Proposer;
 use super::report::Reporter;
 use super::wire::MemberReport;
-use crate::propose::Proposer;
 
 /// How often the members are asked while the cluster is behind the program of its leader.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -85,7 +85,7 @@ async fn dev_mode_takes_a_value_shows_it_and_leaves_nothing_behind() {
 /// The block of shell commands in the quick start that `confman-node dev` prints too.
 fn tour() -> String {
     let readme = include_str!("../../../docs/quickstart.md");
-    let printed = include_str!("../../src/dev/people.txt").trim_end();
+    let printed = include_str!("../../src/cli/dev/people.txt").trim_end();
     let block = readme.split("```sh\n").find(|block| block.starts_with(printed));
     let block = block.expect("the quick start has the commands that dev prints, to the letter");
     block.split("```").next().expect("a block ends").to_owned()

@@ -183,7 +183,7 @@ fn is_bounded(label: &str, value: &str) -> bool {
     }
 }
 
-const BEGIN: &str = "<!-- metrics: generated from node/src/metrics by `make generate` -->\n\n";
+const BEGIN: &str = "<!-- metrics: generated from node/src/telemetry/metrics by `make generate` -->\n\n";
 const END: &str = "\n<!-- end of metrics -->\n";
 
 fn documentation(file: &str) -> std::path::PathBuf {

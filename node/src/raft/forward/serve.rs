@@ -14,11 +14,11 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 
 use crate::auth::authenticator::Authenticator;
-use crate::http::trace;
-use crate::propose::Proposer;
 use crate::raft::membership::Membership;
+use crate::raft::propose::Proposer;
 use crate::raft::wire::{ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame};
-use crate::spans::Span;
+use crate::telemetry::spans::Span;
+use crate::telemetry::trace;
 
 /// Frames that wait for the connection.
 const FRAMES: usize = 16;

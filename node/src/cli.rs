@@ -1,0 +1,9 @@
+//! The command line and its subcommands.
+
+pub mod args;
+pub mod audit;
+pub mod dev;
+pub mod healthcheck;
+pub mod keys;
+pub mod recover;
+pub mod run;

@@ -1,0 +1,208 @@
+//! `confman-node restore` and `recover`: make the volume of a new cluster's first node from what another cluster has left;
+//! and `backups`, which lists what there is to restore.
+
+use std::io::Write as _;
+use std::path::Path;
+
+use anyhow::Context as _;
+use confman_api::cluster::BackupView;
+use confman_core::cluster::{RecoveryCause, StampKey};
+use confman_core::ids::ClusterId;
+use confman_store::{NewCluster, RebuildError, Rebuilt};
+
+use super::args::{BackupsArgs, NewClusterArgs, RecoverArgs, RestoreArgs};
+use super::run::block_on;
+use crate::http::routes::audit::verify::walk_through;
+use crate::tasks::backup::Destination;
+use crate::tasks::backup::fetch::{self, Wanted};
+use crate::time::now;
+
+/// Lists the backups at a place, and says of each whether it can be restored, if that is asked.
+pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
+    block_on(async {
+        let mut out = std::io::stdout();
+        let mut useless = 0;
+        for backup in crate::tasks::backup::all(&args.backup_url).await? {
+            writeln!(
+                out,
+                "{}  cluster {}  log {} to {}  {} bytes",
+                backup.name, backup.cluster_id, backup.snapshot_index, backup.last_index, backup.bytes
+            )?;
+            let Some(folder) = &args.verify_in else {
+                continue;
+            };
+            match verify(&args.backup_url, &backup, folder).await {
+                Ok(events) => writeln!(out, "  can be restored; its {events} audit events verify")?,
+                Err(error) => {
+                    useless += 1;
+                    writeln!(out, "  CANNOT BE RESTORED: {error:#}")?;
+                }
+            }
+        }
+        anyhow::ensure!(useless == 0, "{useless} backups cannot be restored: take a new one now");
+        Ok(())
+    })
+}
+
+/// Restores `backup` into a folder below `folder`, which is removed again; how many audit events it has.
+async fn verify(source: &Destination, backup: &BackupView, folder: &Path) -> anyhow::Result<u64> {
+    let folder = tempfile::tempdir_in(folder).context("cannot make a folder for it")?;
+    let new = NewCluster {
+        cluster_id: ClusterId::parse(&uuid::Uuid::new_v4().to_string())?,
+        address: "nowhere:1".to_owned(),
+        cause: RecoveryCause::Backup,
+        time: now(),
+        keep_until: None,
+        stamp_keys: Vec::new(),
+    };
+    let wanted = Wanted {
+        cluster_id: Some(backup.cluster_id.clone()),
+        name: Some(backup.name.clone()),
+        at_index: None,
+    };
+    let found = fetch::find(source, &wanted).await?;
+    let fetched = fetch::fetch(source, found, &folder.path().join("backup")).await?;
+    let (volume, options) = (folder.path().join("volume"), confman_store::Options::default());
+    let contents = (fetched.snapshot.as_ref(), fetched.entries()?);
+    confman_store::rebuild(&volume, &options, contents, &new).await?;
+    let store = confman_store::open(&volume, &options)?;
+    Ok(walk_through(&store.reader)??)
+}
+
+/// Restores a backup into an empty volume.
+pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
+    crate::telemetry::logs::init(args.new.log.log_format)?;
+    if let Some(why) = not_here(&args) {
+        return nothing_to_do(why);
+    }
+    block_on(async {
+        let new = new_cluster(&args.new, RecoveryCause::Backup, args.at_index)?;
+        let wanted = Wanted {
+            cluster_id: args.from_cluster_id,
+            name: args.backup,
+            at_index: args.at_index,
+        };
+        let restore = match confman_store::Restore::begin(&args.new.data_dir, &new) {
+            Err(RebuildError::NotEmpty { .. }) if args.once_at.is_some() => {
+                return nothing_to_do("the volume is in use");
+            }
+            begun => begun?,
+        };
+        let Some(restore) = restore else {
+            return resumed();
+        };
+        let backup = fetch::find(&args.backup_url, &wanted).await?;
+        let name = backup.name.clone();
+        let fetched = fetch::fetch(&args.backup_url, backup, &restore.place())
+            .await
+            .with_context(|| format!("cannot bring the backup {name}"))?;
+        let source = (fetched.snapshot.as_ref(), fetched.entries()?);
+        let rebuilt = restore
+            .finish(&confman_store::Options::default(), source, &new)
+            .await
+            .with_context(|| format!("cannot restore the backup {name}"))?;
+        report(&args.new, &rebuilt)
+    })
+}
+
+/// Why an init container has nothing to restore. A volume that is lost later must not begin the cluster a second time: the token
+/// is gone by then.
+fn not_here(args: &RestoreArgs) -> Option<&'static str> {
+    let first = args.once_at.as_ref()?;
+    let has_token = args.bootstrap_token_file.as_ref().is_some_and(|file| file.exists());
+    if args.new.advertise != *first {
+        Some("that is for the first node")
+    } else if has_token {
+        None
+    } else {
+        Some("the cluster exists")
+    }
+}
+
+fn nothing_to_do(why: &str) -> anyhow::Result<()> {
+    writeln!(std::io::stdout(), "there is nothing to do: {why}")?;
+    Ok(())
+}
+
+/// Recovers a volume in place.
+pub fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
+    crate::telemetry::logs::init(args.new.log.log_format)?;
+    block_on(async {
+        let options = confman_store::Options::default();
+        if args.inspect {
+            let end = confman_store::end_of_log(&args.new.data_dir, &options, &args.lost_cluster_id).await?;
+            writeln!(
+                std::io::stdout(),
+                "the log ends at term {}, index {}",
+                end.term,
+                end.index
+            )?;
+            return Ok(());
+        }
+        if args.once_at.as_ref().is_some_and(|first| *first != args.new.advertise) {
+            return begin_anew(args);
+        }
+        let new = new_cluster(&args.new, RecoveryCause::Volume, None)?;
+        let recovered = confman_store::recover(&args.new.data_dir, &options, &args.lost_cluster_id, &new).await;
+        if args.once_at.is_some() && matches!(recovered, Err(RebuildError::OtherCluster { .. })) {
+            return nothing_to_do("the volume is not of the lost cluster");
+        }
+        match recovered.with_context(|| format!("cannot recover {}", args.new.data_dir.display()))? {
+            Some(rebuilt) => report(&args.new, &rebuilt),
+            None => resumed(),
+        }
+    })
+}
+
+fn begin_anew(args: &RecoverArgs) -> anyhow::Result<()> {
+    let lost = &args.lost_cluster_id;
+    if !confman_store::set_aside(&args.new.data_dir, lost)? {
+        return nothing_to_do("the volume is not of the lost cluster");
+    }
+    writeln!(
+        std::io::stdout(),
+        "this node begins anew; what it had of cluster {lost} is in before-recovery-{lost}"
+    )?;
+    Ok(())
+}
+
+fn resumed() -> anyhow::Result<()> {
+    writeln!(
+        std::io::stdout(),
+        "what an interrupted run had made is in its place now"
+    )?;
+    Ok(())
+}
+
+fn new_cluster(args: &NewClusterArgs, cause: RecoveryCause, keep_until: Option<u64>) -> anyhow::Result<NewCluster> {
+    let stamp_keys = args.stamp_keys.as_deref().map(read_stamp_keys).transpose()?;
+    Ok(NewCluster {
+        cluster_id: args.cluster_id.clone(),
+        address: args.advertise.clone(),
+        cause,
+        time: now(),
+        keep_until,
+        stamp_keys: stamp_keys.unwrap_or_default(),
+    })
+}
+
+fn read_stamp_keys(file: &Path) -> anyhow::Result<Vec<StampKey>> {
+    let text = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+    serde_json::from_slice(&text).with_context(|| format!("{} is no list of stamp keys", file.display()))
+}
+
+fn report(args: &NewClusterArgs, rebuilt: &Rebuilt) -> anyhow::Result<()> {
+    let mut out = std::io::stdout();
+    writeln!(
+        out,
+        "{} is the volume of the first node of cluster {}:\n  kept:    everything up to log index {} of cluster {}\n  goes on: at log index {}, as node {}\nopen \
+         publish requests were withdrawn. Start this node with the new cluster id, then add the others with empty volumes.",
+        args.data_dir.display(),
+        args.cluster_id,
+        rebuilt.kept_index,
+        rebuilt.lost,
+        rebuilt.at_index,
+        rebuilt.node_id
+    )?;
+    Ok(())
+}

@@ -1,0 +1,5 @@
+//! Content negotiation and response encoding.
+
+pub mod negotiate;
+pub mod render;
+pub mod reply;

@@ -1,0 +1,23 @@
+//! The handlers, one module per resource.
+
+pub mod admin;
+pub mod audit;
+pub mod backups;
+pub mod config;
+pub mod drafts;
+pub mod effective;
+pub mod health;
+pub mod history;
+pub mod identity;
+pub mod internal;
+pub mod keys;
+pub mod namespaces;
+pub mod poll;
+pub mod projection;
+pub mod publish_requests;
+pub mod rollback;
+pub mod schemas;
+pub mod stamp_keys;
+pub mod watch;
+pub mod whoami;
+pub mod write;

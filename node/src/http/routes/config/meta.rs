@@ -1,0 +1,75 @@
+//! What people say about a key beside its value: `…/{key}:meta`.
+
+use axum::body::Body;
+use confman_api::config::MetaPatch;
+use confman_api::problem::{Problem, ProblemType};
+use confman_api::target::{self, KeyTarget};
+use confman_core::access::Action;
+use confman_core::digest::Digest;
+use confman_core::entry::EntryMeta;
+use confman_core::outcome::Outcome;
+use confman_core::proposal::{Command, DescribeEntry, Precondition};
+use confman_core::state::StateView as _;
+use http::{Response, StatusCode};
+
+use super::super::write;
+use super::PREFIX;
+use crate::http::App;
+use crate::http::extract::body;
+use crate::http::extract::call::{Call, not_found, storage_problem};
+use crate::http::response::reply;
+
+/// The suffix of the path.
+pub const SUFFIX: &str = ":meta";
+
+/// How often a change is made once more because somebody else has changed the same key in between.
+const MOST_TRIES: u32 = 8;
+
+/// What is said about a key.
+pub fn read(app: &App, target: &KeyTarget) -> Result<Response<Body>, Problem> {
+    reply::json(&said(app, target)?)
+}
+
+fn said(app: &App, KeyTarget { namespace, key }: &KeyTarget) -> Result<EntryMeta, Problem> {
+    let entry = app.reader.state().read(|view| view.entry(namespace, key));
+    let entry = entry.map_err(|error| storage_problem(&error))?;
+    Ok(entry.ok_or_else(not_found)?.meta)
+}
+
+/// Changes the fields that the body names (RFC 7396); what clears `final` or a pin waits for others.
+pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let path = target::behind(call.path(), PREFIX);
+    let path = path.strip_suffix(SUFFIX).ok_or_else(|| {
+        let detail = "only what is said about a key is patched: the path must end with :meta";
+        Problem::new(ProblemType::InvalidPath, detail)
+            .field("path")
+            .limit("…/{key}:meta")
+    })?;
+    let target = target::key(path)?;
+    let incoming = write::begin(app, call, body, Action::Govern, &target.namespace).await?;
+    let changes: MetaPatch = body::parse_json(&incoming.bytes)?;
+    for _ in 0..MOST_TRIES {
+        // What the body does not name must stay as it is, also where another node has just changed it.
+        app.caught_up().await?;
+        let before = said(app, &target)?;
+        let expected = Precondition::Digest(Digest::of_canonical(&before));
+        let described = changes.clone().over(before);
+        let command = Command::DescribeEntry(DescribeEntry {
+            actor: incoming.actor.clone(),
+            namespace: target.namespace.clone(),
+            key: target.key.clone(),
+            meta: described.clone(),
+            expected,
+        });
+        match write::propose(app, incoming.clone(), command).await {
+            Ok(accepted) if matches!(accepted.outcome, Outcome::EntryDescribed) => {
+                return write::answer(StatusCode::OK, &described, accepted.index);
+            }
+            Ok(accepted) => return write::pending(accepted),
+            Err(problem) if problem.kind() == Some(ProblemType::PreconditionFailed) => {}
+            Err(problem) => return Err(problem),
+        }
+    }
+    let detail = "others change what is said about this key all the time; nothing was written, try again";
+    Err(Problem::new(ProblemType::Conflict, detail))
+}

@@ -1,0 +1,238 @@
+//! What a namespace sees: its own values over those that it inherits. Who may read the namespace may read what it sees,
+//! since that is what inheriting means.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use confman_api::effective::EffectiveValueView;
+use confman_api::history::is_hidden;
+use confman_api::limits;
+use confman_api::listing::Page;
+use confman_api::problem::{Problem, ProblemType};
+use confman_api::reading::ViewRepresentation;
+use confman_api::target::{self, KeyTarget};
+use confman_core::access::Action;
+use confman_core::digest::Digest;
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::{each, inherited};
+use confman_core::state::StateView as _;
+use confman_schema::Holding;
+use confman_store::{ReadError, Room, SnapshotView};
+use http::header::VARY;
+use http::{HeaderValue, Response, StatusCode};
+
+use super::config::{represent, yaml};
+use crate::auth::access::{Namespaces, lineage};
+use crate::auth::known::Known;
+use crate::http::App;
+use crate::http::extract::call::{Call, not_found, refuse_parameters, storage_problem};
+use crate::http::extract::cursor;
+use crate::http::extract::named::{Named, Target};
+use crate::http::response::negotiate;
+use crate::http::response::render::{dotenv, properties};
+use crate::http::response::reply;
+use crate::raft::read::Seen;
+
+const PREFIX: &str = "/api/v1/effective";
+
+/// One value, or all of them: whichever the path names.
+pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+    let target = Target::parse(target::behind(call.path(), PREFIX))?;
+    let actor = call.actor()?;
+    let named = |namespaces: &Namespaces| named(&target, namespaces, actor);
+    let seen = app.fresh_for(call, |namespaces| named(namespaces).is_some()).await?;
+    match named(&app.reader.state().namespaces()) {
+        Some(Named::Namespace(namespace)) => view(app, call, namespace, seen).await,
+        Some(Named::Key(key)) => value(app, call, key, seen).await,
+        None => Err(not_found()),
+    }
+}
+
+/// What `target` names for `actor`, in a namespace that exists.
+fn named<'t>(target: &'t Target, namespaces: &Namespaces, actor: &Known) -> Option<Named<'t>> {
+    let named = target.resolve(namespaces, actor, Action::ReadPublished);
+    named.filter(|named| namespaces.contains_key(named.namespace()))
+}
+
+/// The namespace whose view the path of `call` names, or a key of it, for its caller now; none if nothing that they may read.
+pub(super) fn viewed(app: &App, call: &Call) -> Result<Option<NamespacePath>, Problem> {
+    let target = Target::parse(target::behind(call.path(), PREFIX))?;
+    let named = named(&target, &app.reader.state().namespaces(), call.actor()?);
+    Ok(named.map(|named| named.namespace().clone()))
+}
+
+/// The last log index at which a value that `namespace` sees may have changed, or what it inherits from.
+pub(super) fn revision(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<u64, ReadError> {
+    let lineage = lineage(view.namespaces(), namespace);
+    let last = inherited(each(&lineage)).try_fold(0, |last: u64, layer| {
+        Ok::<_, ReadError>(last.max(layer.revision).max(view.content_revision(&layer.path)?))
+    })?;
+    // Rows may be newer than the namespaces: what is inherited may be another thing by then.
+    Ok(last.min(view.applied().map_or(0, |applied| applied.index)))
+}
+
+/// The namespaces that are seen through `namespace` at the moment of `view`, nearest first.
+pub(super) fn layers(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Vec<NamespacePath> {
+    let lineage = lineage(view.namespaces(), namespace);
+    let layers = inherited(each(&lineage));
+    layers.map(|layer| layer.path.clone()).collect()
+}
+
+/// The value of one key as its namespace sees it.
+async fn value(app: &App, call: &Call, key: &KeyTarget, seen: Seen) -> Result<Response<Body>, Problem> {
+    let of_namespaces = ["limit", "cursor"];
+    refuse_parameters(call, &of_namespaces, "is for namespaces; the path does not name one")?;
+    let representation = negotiate::representation(call.headers())?;
+    let wanted = key.clone();
+    let version = app
+        .list(move |view| view.effective_version(&layers(view, &wanted.namespace), &wanted.key))
+        .await?
+        .ok_or_else(not_found)?;
+    let number = version.number;
+    let digest = version.digest.ok_or_else(not_found)?;
+    let is_secret = is_hidden(&version);
+    let deprecated = app.deprecating(&key.namespace).key_rules(key.key.as_str()).deprecated;
+    let mut response = if negotiate::is_known(call.headers(), &digest) {
+        reply::not_modified()
+    } else {
+        let version = app.open(Arc::new(version))?;
+        let value = version.value.as_ref().ok_or_else(not_found)?;
+        let shown = EffectiveValueView::of(&version, deprecated.clone()).ok_or_else(damaged)?;
+        let document = serde_json::to_vec(&shown).map_err(|error| storage_problem(&error))?;
+        represent(value, representation, || document)?
+    };
+    reply::mark_value(&mut response, number, &digest);
+    if let Some(advice) = deprecated {
+        reply::mark_deprecated(&mut response, &advice);
+    }
+    if is_secret {
+        reply::mark_secret(&mut response);
+    }
+    reply::mark_seen(&mut response, seen);
+    Ok(response)
+}
+
+/// One page of the view as JSON, or all of it as something else.
+async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> Result<Response<Body>, Problem> {
+    let representation = negotiate::view_representation(call.headers())?;
+    let (limit, bytes) = match representation {
+        ViewRepresentation::Json => (call.page_limit()?, Room::BYTES),
+        ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => {
+            refuse_parameters(call, &["limit", "cursor"], "is for JSON; every other form comes whole")?;
+            (limits::VIEW.value, limits::VIEW_BYTES.value)
+        }
+    };
+    let after = cursor::decode_key(call)?;
+    // Before the values are read: a tag may be older than they are, and then is asked about once more, but never newer.
+    let tag = tag(app, namespace, limit, after.as_ref(), representation)?;
+    if negotiate::is_known(call.headers(), &tag) {
+        return Ok(marked(reply::not_modified(), &tag, seen));
+    }
+    let deprecating = app.deprecating(namespace);
+    let namespace = namespace.clone();
+    let (versions, next) = app
+        .list(move |view| collect(view, &namespace, after.as_ref(), Room { items: limit, bytes }))
+        .await?;
+    let next_cursor = next.map(|key| cursor::encode(call, key.as_str()));
+    if next_cursor.is_some() && representation != ViewRepresentation::Json {
+        return Err(too_large_to_be_whole());
+    }
+    let has_secrets = versions.iter().any(is_hidden);
+    let secrets = app.judge.secrets().clone();
+    let body = crate::http::off_thread(move || {
+        let opened = versions.into_iter().map(|version| crate::http::open(&secrets, version));
+        let versions = opened.collect::<Result<Vec<_>, _>>()?;
+        render(&versions, &deprecating, limit, next_cursor, representation)
+    });
+    let body = body.await??;
+    let content_type = HeaderValue::from_static(representation.media_type());
+    let mut response = reply::with_body(StatusCode::OK, content_type, body);
+    if has_secrets {
+        reply::mark_secret(&mut response);
+    }
+    Ok(marked(response, &tag, seen))
+}
+
+/// The entity tag of a page of the view, or of all of it: another one as soon as anything in it may be another.
+fn tag(
+    app: &App,
+    namespace: &NamespacePath,
+    limit: usize,
+    after: Option<&ConfigKey>,
+    representation: ViewRepresentation,
+) -> Result<Digest, Problem> {
+    let state = app.reader.state();
+    let revision = state.read(|view| revision(view, namespace));
+    let revision = revision.map_err(|error| storage_problem(&error))?;
+    let cluster = state.cluster().map(|cluster| cluster.cluster_id.to_string());
+    let (form, after) = (representation.media_type(), after.map_or("", ConfigKey::as_str));
+    let text = format!(
+        "{} {revision} {namespace} {form} {limit} {after}",
+        cluster.unwrap_or_default()
+    );
+    Ok(Digest::of(text.as_bytes()))
+}
+
+fn marked(mut response: Response<Body>, tag: &Digest, seen: Seen) -> Response<Body> {
+    reply::mark_tag(&mut response, negotiate::etag(tag));
+    response.headers_mut().insert(VARY, HeaderValue::from_static("accept"));
+    reply::mark_seen(&mut response, seen);
+    response
+}
+
+/// The versions of a page, and the last key if more are left.
+fn collect(
+    view: &SnapshotView<'_>,
+    namespace: &NamespacePath,
+    after: Option<&ConfigKey>,
+    mut room: Room,
+) -> Result<(Vec<Version>, Option<ConfigKey>), ReadError> {
+    let mut versions = Vec::new();
+    let layers = layers(view, namespace);
+    let next = view.effective_versions(&layers, after, &mut room, |version| versions.push(version))?;
+    Ok((versions, next))
+}
+
+fn render(
+    versions: &[Version],
+    deprecating: &Holding,
+    limit: usize,
+    next_cursor: Option<String>,
+    representation: ViewRepresentation,
+) -> Result<Vec<u8>, Problem> {
+    let document = || {
+        let advice = |version: &Version| deprecating.key_rules(version.key.as_str()).deprecated;
+        let items = versions
+            .iter()
+            .map(|version| EffectiveValueView::of(version, advice(version)));
+        let items: Option<Vec<_>> = items.collect();
+        let page = Page::new(items.ok_or_else(damaged)?, limit, next_cursor);
+        serde_json::to_vec(&page).map_err(|error| storage_problem(&error))
+    };
+    let values = || {
+        versions
+            .iter()
+            .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
+    };
+    match representation {
+        ViewRepresentation::Json => document(),
+        ViewRepresentation::Yaml => yaml(&document()?),
+        ViewRepresentation::Dotenv => dotenv::render(values())
+            .map(String::into_bytes)
+            .map_err(|error| error.problem()),
+        ViewRepresentation::Properties => Ok(properties::render(values()).into_bytes()),
+    }
+}
+
+fn too_large_to_be_whole() -> Problem {
+    let detail = "the namespace sees more than goes into one file; JSON comes in pages";
+    let limit = format!("{} and {}", limits::VIEW.text(), limits::VIEW_BYTES.text());
+    Problem::new(ProblemType::NotAcceptable, detail)
+        .field("Accept")
+        .limit(limit)
+}
+
+fn damaged() -> Problem {
+    Problem::new(ProblemType::Internal, "a stored value cannot be shown")
+}

@@ -1,0 +1,281 @@
+//! The courier's routes: bodies become commands, outcomes become answers, and nothing is decided here.
+
+use axum::body::Body;
+use confman_api::cluster::{MembershipBody, TransferBody};
+use confman_api::internal::{
+    ClusterGovernance, ClusterStanding, Initialise, Items, NodeStatus, Recorded, RequestPage, RequestReference,
+};
+use confman_api::problem::{Problem, ProblemType};
+use confman_api::publish_request::PublishRequestView;
+use confman_api::target;
+use confman_core::causes::with_causes;
+use confman_core::ids::{NamespacePath, RequestId};
+use confman_core::namespace::{Claim, ConfigNamespace};
+use confman_core::outcome::{Outcome, Rejection};
+use confman_core::principal::Principal;
+use confman_core::proposal::{
+    Command, DeclareNamespace, GovernCluster, RegisterStampKey, ReleaseNamespace, Review, ReviewRequest, SubmitRequest,
+    WithdrawCause, WithdrawRequest,
+};
+use confman_core::publish_request::{Decision, PublishRequest, RequestState, Subject};
+use http::{HeaderValue, Response};
+use serde::Serialize;
+
+use super::{admin, projection, publish_requests};
+use crate::http::App;
+use crate::http::extract::body;
+use crate::http::extract::call::{Call, bad_parameter, storage_problem};
+use crate::http::response::reply;
+use crate::raft::bootstrap::propose_problem;
+use crate::raft::propose::{Answered, Origin};
+use crate::raft::status::node_status;
+use crate::tasks::backup::TakeError;
+
+const REQUESTS: &str = "/internal/v1/publish-requests/";
+
+/// How this node sees the cluster.
+pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
+    let cluster = app.reader.state().cluster();
+    let id = cluster.map(|cluster| cluster.cluster_id.clone());
+    reply::json(&NodeStatus {
+        backup: app.backups.status(),
+        sealing_key: app.judge.secrets().current_name(),
+        ..node_status(&app.raft, id).await
+    })
+}
+
+/// Bootstraps the cluster.
+pub async fn initialise(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = call.origin()?;
+    let command: Initialise = body::read_json(call, body).await?;
+    recorded(app.bootstrap.initialise(command, origin).await?)
+}
+
+/// Adds or removes one member, as the object of the cluster wants it.
+pub async fn change_membership(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let change: MembershipBody = body::read_json(call, body).await?;
+    admin::change_members(app, change, &Principal::courier()).await
+}
+
+/// Hands the leadership over, before the pod of the leader is replaced.
+pub async fn transfer_leader(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let transfer: TransferBody = body::read_json(call, body).await?;
+    admin::hand_over(app, transfer, &Principal::courier()).await
+}
+
+/// Begins to take a backup. The status of this node tells how that ended; one that is taken already is as good.
+pub async fn begin_backup(app: &App) -> Result<Response<Body>, Problem> {
+    let backups = app.backups.clone();
+    tokio::spawn(async move {
+        match backups.take().await {
+            Ok(_) | Err(TakeError::Busy) => {}
+            Err(error) => tracing::error!(error = with_causes(&error), "no backup can be taken"),
+        }
+    });
+    status(app).await
+}
+
+/// Adds a stamp key.
+pub async fn register_stamp_key(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = call.origin()?;
+    let command: RegisterStampKey = body::read_json(call, body).await?;
+    propose(app, Command::RegisterStampKey(command), origin).await
+}
+
+/// Every stamp key.
+pub async fn stamp_keys(app: &App) -> Result<Response<Body>, Problem> {
+    app.caught_up().await?;
+    let keys = app.reader.state().read(|view| view.stamp_keys());
+    items(keys.map_err(|error| storage_problem(&error))?)
+}
+
+/// Changes what governs the cluster as a whole.
+pub async fn govern_cluster(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = call.origin()?;
+    let command: GovernCluster = body::read_json(call, body).await?;
+    propose(app, Command::GovernCluster(command), origin).await
+}
+
+/// What governs the cluster as a whole.
+pub async fn cluster_standing(app: &App) -> Result<Response<Body>, Problem> {
+    app.caught_up().await?;
+    let state = app.reader.state();
+    let (Some(cluster), Some(root)) = (state.cluster(), state.namespace(&NamespacePath::root())) else {
+        return Err(Problem::from_rejection(Rejection::ClusterNotInitialised));
+    };
+    let pending = projection::pending(state, cluster.governance_request.as_ref());
+    reply::json(&ClusterStanding {
+        governance: ClusterGovernance::in_force(&cluster, &root),
+        governance_stamp: cluster.governance_stamp,
+        pending: pending.map_err(|error| storage_problem(&error))?,
+    })
+}
+
+/// Creates or updates a namespace.
+pub async fn declare_namespace(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = call.origin()?;
+    let command: DeclareNamespace = body::read_json(call, body).await?;
+    propose(app, Command::DeclareNamespace(command), origin).await
+}
+
+/// Every namespace; or the one at a path and those that an object has claimed, which is all that its controller asks about.
+pub async fn namespaces(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+    let (path, object) = (call.parameter("namespace"), call.parameter("object"));
+    let is_claimant = |claim: &Claim| {
+        let claimant = (claim.kubernetes_namespace.as_str(), claim.name.as_str());
+        object.and_then(|object| object.split_once('/')) == Some(claimant)
+    };
+    let is_asked_for = |namespace: &&ConfigNamespace| {
+        let is_any = path.is_none() && object.is_none();
+        is_any || path == Some(namespace.path.as_str()) || namespace.claim.as_ref().is_some_and(is_claimant)
+    };
+    app.caught_up().await?;
+    let namespaces = app.reader.state().namespaces();
+    let found = namespaces.values().map(AsRef::as_ref).filter(is_asked_for);
+    items(found.collect::<Vec<_>>())
+}
+
+/// Frees a claim.
+pub async fn release_namespace(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = call.origin()?;
+    let command: ReleaseNamespace = body::read_json(call, body).await?;
+    propose(app, Command::ReleaseNamespace(command), origin).await
+}
+
+/// Opens a publish request.
+pub async fn submit(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = call.origin()?;
+    let command: SubmitRequest = body::read_json(call, body).await?;
+    propose(app, Command::SubmitRequest(command), origin).await
+}
+
+/// One page of the publish requests in one state, by name.
+pub async fn publish_requests(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+    let names = RequestState::ALL.map(|state| state.to_string()).join(", ");
+    let wrong = || bad_parameter("state", "must name a state").limit(format!("one of: {names}"));
+    let text = call.parameter("state").ok_or_else(wrong)?;
+    let state = RequestState::ALL
+        .into_iter()
+        .find(|state| state.to_string() == text)
+        .ok_or_else(wrong)?;
+    let after = call.parameter("after").map(RequestId::parse).transpose();
+    let after = after.map_err(|_| bad_parameter("after", "must be the id of a publish request"))?;
+    let limit = call.page_limit()?;
+    app.caught_up().await?;
+    let page = app.list(move |view| view.requests_by_state(state, after.as_ref(), limit));
+    let page = page.await?;
+    reply::json(&RequestPage {
+        items: page.items.into_iter().filter_map(reference).collect(),
+        next: page.next,
+    })
+}
+
+/// Requests without an object are not the operator's business.
+fn reference(request: PublishRequest) -> Option<RequestReference> {
+    let object = request.object?;
+    Some(RequestReference {
+        id: request.id,
+        kubernetes_namespace: object.kubernetes_namespace,
+        name: object.name,
+    })
+}
+
+/// One publish request as its reviewers see it. The courier learns what changes, and reads no value.
+pub async fn publish_request(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+    let id = target::request_id(call.path().strip_prefix(REQUESTS).unwrap_or(""))?;
+    app.caught_up().await?;
+    let request = app
+        .reader
+        .state()
+        .request(&id)
+        .map_err(|error| storage_problem(&error))?;
+    let request =
+        request.ok_or_else(|| Problem::new(ProblemType::NotFound, format!("there is no publish request {id}")))?;
+    reply::json(&PublishRequestView {
+        value: None,
+        ..publish_requests::reviewed(app, request).await?
+    })
+}
+
+/// `{id}:review` or `{id}:withdraw`.
+pub async fn act(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = call.origin()?;
+    let target = call.path().strip_prefix(REQUESTS).unwrap_or("").to_owned();
+    let (id, action) = target.split_once(':').unwrap_or((target.as_str(), ""));
+    let id = target::request_id(id)?;
+    match action {
+        "review" => {
+            let review: ReviewRequest = body::read_json(call, body).await?;
+            same_id(&id, &review.request_id)?;
+            propose(app, review_command(review)?, origin).await
+        }
+        "withdraw" => {
+            let withdrawal: WithdrawRequest = body::read_json(call, body).await?;
+            same_id(&id, &withdrawal.request_id)?;
+            if matches!(withdrawal.cause, WithdrawCause::ByActor(_)) {
+                let detail = "the operator relays stamps, and speaks for nobody";
+                return Err(Problem::new(ProblemType::InvalidBody, detail).field("cause"));
+            }
+            propose(app, Command::WithdrawRequest(withdrawal), origin).await
+        }
+        _ => {
+            let problem = Problem::new(ProblemType::NotFound, "the action must be :review or :withdraw");
+            Err(problem.field("action"))
+        }
+    }
+}
+
+/// The decision is in the stamp: the person's word, not the courier's.
+fn review_command(body: ReviewRequest) -> Result<Command, Problem> {
+    let Review::Stamped(signed) = &body.review else {
+        let detail = "the operator relays stamps, and speaks for nobody";
+        return Err(Problem::new(ProblemType::InvalidBody, detail).field("review"));
+    };
+    match signed.statement.decision {
+        Decision::Approve => Ok(Command::ApproveRequest(body)),
+        Decision::Reject => Ok(Command::RejectRequest(body)),
+        Decision::Publish => Ok(Command::PublishApproved(body)),
+        Decision::Withdraw => {
+            let detail = "a stamped withdrawal is relayed as {id}:withdraw";
+            Err(Problem::new(ProblemType::InvalidBody, detail).field("review.statement.decision"))
+        }
+    }
+}
+
+fn same_id(path: &RequestId, body: &RequestId) -> Result<(), Problem> {
+    if path == body {
+        return Ok(());
+    }
+    let detail = format!("the body is about {body}, the path about {path}");
+    Err(Problem::new(ProblemType::InvalidBody, detail).field("requestId"))
+}
+
+async fn propose(app: &App, command: Command, origin: Origin) -> Result<Response<Body>, Problem> {
+    let answered = app.proposer.propose(command, origin).await;
+    recorded(answered.map_err(|error| propose_problem(&error))?)
+}
+
+fn recorded(answered: Answered) -> Result<Response<Body>, Problem> {
+    let Answered { position, verdict } = answered;
+    let mut outcome = verdict.map_err(Problem::from_rejection)?;
+    if let Outcome::Request(request) = &mut outcome {
+        leave_out_value(request);
+    }
+    let mut response = reply::json(&Recorded::<Outcome> { outcome, position })?;
+    response
+        .headers_mut()
+        .insert(reply::INDEX, HeaderValue::from(position.index));
+    Ok(response)
+}
+
+/// A draft's value, say, is none of the courier's business.
+fn leave_out_value(request: &mut PublishRequest) {
+    request.value = None;
+    if let Subject::Key(spec) = &mut request.subject {
+        spec.value = None;
+    }
+}
+
+fn items<T: Serialize>(items: Vec<T>) -> Result<Response<Body>, Problem> {
+    reply::json(&Items { items })
+}

@@ -1,0 +1,325 @@
+//! What the operator reads of a namespace: how it stands, and its published values as the files of a `ConfigMap`.
+
+use std::collections::BTreeMap;
+
+use axum::body::Body;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use confman_api::limits;
+use confman_api::problem::{Problem, ProblemType};
+use confman_api::projection::{FailingWebhook, NamespaceStanding, PendingGovernance, Projection, ProjectionFormat};
+use confman_api::target;
+use confman_core::access::Role;
+use confman_core::entry::Version;
+use confman_core::ids::{NamespacePath, RequestId};
+use confman_core::principal::Principal;
+use confman_core::value::ValueType;
+use confman_core::webhook::TargetState;
+use confman_schema::Holding;
+use confman_store::{ReadError, Room, StateReader};
+use http::Response;
+
+use super::config::yaml;
+use super::effective::layers;
+use crate::http::App;
+use crate::http::extract::call::{Call, bad_parameter, storage_problem};
+use crate::http::response::render::{dotenv, flat};
+use crate::http::response::reply;
+use crate::raft::validate::JudgeError;
+use crate::tasks::webhooks::status::webhooks_view;
+
+/// The published values of a namespace that is projected.
+pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+    let namespace = namespace(call)?;
+    let format = call.parameter("format").and_then(ProjectionFormat::parse);
+    let format = format.ok_or_else(|| {
+        let known = ProjectionFormat::ALL.map(ProjectionFormat::name).join(", ");
+        bad_parameter("format", "must name a format").limit(format!("one of: {known}"))
+    })?;
+    let is_effective = call.flag("effective")?;
+    let seen = app.caught_up().await?;
+    check_projected(app.reader.state(), &namespace)?;
+    let schemas = app.schemas(&namespace)?;
+    let room = Room {
+        items: limits::VIEW.value,
+        bytes: limits::VIEW_BYTES.value,
+    };
+    let (versions, more) = app
+        .list(move |view| {
+            let layers = if is_effective {
+                layers(view, &namespace)
+            } else {
+                vec![namespace]
+            };
+            let (mut versions, mut room) = (Vec::new(), room);
+            let more = view.effective_versions(&layers, None, &mut room, |version| versions.push(version))?;
+            Ok((versions, more.is_some()))
+        })
+        .await?;
+    if more {
+        return Err(too_large());
+    }
+    let projection = crate::http::off_thread(move || project(versions, &schemas, format)).await??;
+    reply::json(&Projection {
+        index: seen.index,
+        ..projection
+    })
+}
+
+/// How a namespace stands.
+pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+    let path = namespace(call)?;
+    app.caught_up().await?;
+    let (judge, rotation, counted) = (app.judge.clone(), app.rotation.clone(), path.clone());
+    let most = NamespaceStanding::MOST;
+    let (keys, pending_requests, rotation_due) = app
+        .list(move |view| {
+            Ok((
+                view.count_live(&counted, most)?,
+                view.count_open_requests(&counted, most)?,
+                rotation.due_keys(&counted)?,
+            ))
+        })
+        .await?;
+    let state = app.reader.state();
+    let last = state
+        .namespace(&path)
+        .and_then(|found| found.governance_request.clone());
+    let governance = pending(state, last.as_ref()).map_err(|error| storage_problem(&error))?;
+    let is_undelegated = is_undelegated(state, &path);
+    let failing_webhooks = failing_webhooks(state, &path).map_err(|error| storage_problem(&error))?;
+    let violations = crate::http::off_thread(move || judge.violations(&path)).await?;
+    reply::json(&NamespaceStanding {
+        keys,
+        pending_requests,
+        rotation_due,
+        governance,
+        is_undelegated,
+        failing_webhooks,
+        violations: match violations {
+            Ok(violations) => violations,
+            // Too much to look at.
+            Err(JudgeError::Refused(_)) => None,
+            Err(error @ (JudgeError::State(_) | JudgeError::Secret(_) | JudgeError::TakesLong)) => {
+                return Err(storage_problem(&error));
+            }
+        },
+    })
+}
+
+/// Whether the object of `path` is in a Kubernetes namespace that may not declare it any more.
+fn is_undelegated(state: &StateReader, path: &NamespacePath) -> bool {
+    let (cluster, namespace) = (state.cluster(), state.namespace(path));
+    let claim = namespace.as_ref().and_then(|found| found.claim.as_ref());
+    cluster
+        .zip(claim)
+        .is_some_and(|(cluster, claim)| !cluster.may_declare(&claim.kubernetes_namespace, path))
+}
+
+fn failing_webhooks(state: &StateReader, path: &NamespacePath) -> Result<Vec<FailingWebhook>, ReadError> {
+    let Some(namespace) = state.namespace(path) else {
+        return Ok(Vec::new());
+    };
+    let targets = webhooks_view(state, &namespace)?.status.into_iter();
+    let failing = targets.filter(|target| matches!(target.state, TargetState::Failing | TargetState::Gone));
+    let told = failing.map(|target| FailingWebhook {
+        name: target.name,
+        last_result: target.last_result.unwrap_or_default(),
+    });
+    Ok(told.collect())
+}
+
+/// What an object has asked for last, where others still decide about it.
+pub(super) fn pending(state: &StateReader, last: Option<&RequestId>) -> Result<Option<PendingGovernance>, ReadError> {
+    let request = match last {
+        Some(id) => state.request(id)?,
+        None => None,
+    };
+    Ok(request.filter(|request| !request.state.is_final()).and_then(|request| {
+        let (_, requested_by) = request.named_by_stamps()?;
+        Some(PendingGovernance {
+            requested_by,
+            digest: request.digest,
+            loosens: request.reason().unwrap_or_default().to_owned(),
+            approved_by: request.approvers().cloned().collect(),
+            request_id: request.id,
+        })
+    }))
+}
+
+fn namespace(call: &Call) -> Result<NamespacePath, Problem> {
+    target::namespace(call.parameter("namespace").unwrap_or_default())
+}
+
+/// The operator reads published values of those namespaces only that name it as a reader themselves. Whoever governs one
+/// agrees to that by stamping an object with projections; no role of an ancestor counts.
+fn check_projected(state: &StateReader, path: &NamespacePath) -> Result<(), Problem> {
+    let namespace = state.namespace(path);
+    let readers = namespace
+        .as_ref()
+        .and_then(|found| found.settings.governance.roles.get(&Role::Viewer));
+    if readers.is_some_and(|readers| readers.contains(&Principal::courier())) {
+        return Ok(());
+    }
+    let detail = format!("{path} has no projection that is in force: the operator may not read its values");
+    Err(Problem::new(ProblemType::Forbidden, detail))
+}
+
+/// The files of `versions`, without what the schemas hide now or did when it was published.
+fn project(versions: Vec<Version>, schemas: &Holding, format: ProjectionFormat) -> Result<Projection, Problem> {
+    let found = versions.len();
+    let is_open = |version: &Version| {
+        let is_protected = version.value.as_ref().is_none_or(|value| value.protection().is_some());
+        !version.is_sensitive && !is_protected && !schemas.key_rules(version.key.as_str()).hidden()
+    };
+    let open: Vec<_> = versions.into_iter().filter(is_open).collect();
+    let values = || {
+        open.iter()
+            .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
+    };
+    let (mut data, mut binary_data) = (BTreeMap::new(), BTreeMap::new());
+    match format {
+        ProjectionFormat::Keys => {
+            for (key, value) in values() {
+                let files = if value.value_type() == ValueType::Binary {
+                    &mut binary_data
+                } else {
+                    &mut data
+                };
+                files.insert(key.to_string(), flat(value));
+            }
+        }
+        ProjectionFormat::Json => drop(data.insert("config.json".to_owned(), object(values()))),
+        ProjectionFormat::Yaml => {
+            let text = yaml(object(values()).as_bytes())?;
+            data.insert("config.yaml".to_owned(), String::from_utf8_lossy(&text).into_owned());
+        }
+        ProjectionFormat::Dotenv => {
+            let text = dotenv::render(values()).map_err(|error| error.problem())?;
+            data.insert("config.env".to_owned(), text);
+        }
+    }
+    let bytes = data.values().map(String::len).sum::<usize>()
+        + binary_data
+            .values()
+            .map(|text| STANDARD.decode(text).map_or(0, |bytes| bytes.len()))
+            .sum::<usize>();
+    if bytes > limits::PROJECTION.value {
+        return Err(too_large());
+    }
+    Ok(Projection {
+        index: 0,
+        data,
+        binary_data,
+        withheld: found - open.len(),
+    })
+}
+
+/// One JSON object with a line for each key.
+fn object<'v>(values: impl Iterator<Item = crate::http::response::render::Entry<'v>>) -> String {
+    let lines: Vec<_> = values
+        .map(|(key, value)| format!("  \"{key}\": {}", value.to_json_text()))
+        .collect();
+    if lines.is_empty() {
+        return "{}\n".to_owned();
+    }
+    format!("{{\n{}\n}}\n", lines.join(",\n"))
+}
+
+fn too_large() -> Problem {
+    let detail = "the published values are too many for one ConfigMap";
+    Problem::new(ProblemType::TooLarge, detail).limit(limits::PROJECTION.text())
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_core::digest::Digest;
+    use confman_core::ids::{ConfigKey, LogPosition, Timestamp};
+    use confman_core::value::ConfigValue;
+
+    use super::*;
+
+    fn version(key: &str, value: ConfigValue) -> Version {
+        Version {
+            namespace: NamespacePath::root(),
+            key: ConfigKey::parse(key).expect("a key"),
+            number: 1,
+            digest: Some(value.digest()),
+            value: Some(value),
+            published_at: Timestamp::default(),
+            published_by: Principal::user("bob"),
+            request_id: None,
+            approvers: Vec::new(),
+            position: LogPosition { term: 1, index: 7 },
+            is_sensitive: false,
+            schema_revision: None,
+        }
+    }
+
+    fn json(text: &str) -> ConfigValue {
+        ConfigValue::from_json_text(text).expect("a value")
+    }
+
+    fn projected(versions: Vec<Version>, format: ProjectionFormat) -> Result<Projection, Problem> {
+        project(versions, &Holding::default(), format)
+    }
+
+    #[test]
+    fn each_format_has_its_files() {
+        let versions = || {
+            vec![
+                version("limits", json(r#"{"burst":5}"#)),
+                version("logo", ConfigValue::from_bytes(vec![0, 255]).expect("a value")),
+                version("motd", json(r#""two\nlines""#)),
+            ]
+        };
+        let keys = projected(versions(), ProjectionFormat::Keys).expect("files");
+        assert_eq!(keys.data["limits"], r#"{"burst":5}"#);
+        assert_eq!(keys.data["motd"], "two\nlines");
+        assert_eq!(keys.binary_data["logo"], "AP8=");
+        let json = projected(versions(), ProjectionFormat::Json).expect("a file");
+        let text = "{\n  \"limits\": {\"burst\":5},\n  \"logo\": \"AP8=\",\n  \"motd\": \"two\\nlines\"\n}\n";
+        assert_eq!(json.data["config.json"], text);
+        let yaml = projected(versions(), ProjectionFormat::Yaml).expect("a file");
+        assert!(yaml.data["config.yaml"].contains("burst: 5"), "{yaml:?}");
+        let env = projected(versions(), ProjectionFormat::Dotenv).expect("a file");
+        assert!(env.data["config.env"].contains("logo=AP8=\n"), "{env:?}");
+        let none = projected(Vec::new(), ProjectionFormat::Json).expect("a file");
+        assert_eq!(none.data["config.json"], "{}\n");
+    }
+
+    #[test]
+    fn what_is_sensitive_or_sealed_is_left_out_and_counted() {
+        let sealed = json("1")
+            .sealed(vec![7; 40], "first", Digest::of(b"x"))
+            .expect("an envelope");
+        let keyed = json("2").keyed("first", Digest::of(b"y")).expect("a digest");
+        let flagged = Version {
+            is_sensitive: true,
+            ..version("flagged", json("3"))
+        };
+        let versions = vec![
+            version("a", sealed),
+            version("b", keyed),
+            flagged,
+            version("open", json("4")),
+        ];
+        let shown = projected(versions, ProjectionFormat::Keys).expect("files");
+        assert_eq!(
+            shown.data.into_iter().collect::<Vec<_>>(),
+            [("open".to_owned(), "4".to_owned())]
+        );
+        assert_eq!(shown.withheld, 3);
+    }
+
+    #[test]
+    fn too_many_bytes_are_refused_and_never_cut() {
+        let half = "x".repeat(limits::PROJECTION.value / 2);
+        let text =
+            |key: &str, more: &str| version(key, ConfigValue::from_text(&format!("{half}{more}")).expect("a value"));
+        let fits = vec![text("a", ""), text("b", "")];
+        assert!(projected(fits, ProjectionFormat::Keys).is_ok());
+        let refused = projected(vec![text("a", ""), text("b", "x")], ProjectionFormat::Keys);
+        assert_eq!(refused.expect_err("too large").kind(), Some(ProblemType::TooLarge));
+    }
+}

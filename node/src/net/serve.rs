@@ -1,0 +1,255 @@
+//! One accept loop for every port: bounded connections, TLS where asked for, HTTP/1 and HTTP/2, graceful stop.
+
+mod answer;
+pub mod connections;
+mod patience;
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use confman_api::limits;
+use http::Request;
+use hyper::body::Incoming;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::server::conn::auto::Builder;
+use rustls::ServerConfig;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream};
+use tokio_rustls::TlsAcceptor;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tower::Service as _;
+
+use self::answer::{Answer, Streams};
+use self::connections::{Connection, Latecomers};
+use self::patience::Patient;
+use super::linger;
+use super::remote::{PeerCertificates, RemoteAddress};
+use super::shares::Shares;
+use super::tls::{Live, refusal};
+use crate::auth::certificates::Chain;
+use crate::telemetry::metrics::Metrics;
+
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// After a failed accept (out of file descriptors, say) the loop must not spin.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// Read buffer of an HTTP/1 connection. Headers over [`limits::HEADER`] that fit it are refused with a problem.
+const BUFFER_BYTES: usize = 64 * 1024;
+/// How long a client may take nothing of an answer.
+const STANDSTILL: Duration = limits::STANDSTILL.time();
+/// How long a connection may stay without a request.
+const IDLE: Duration = limits::HEADER_TIME.time();
+/// How long a connection without a place may stay: the next one may find a place.
+const LATE: Duration = Duration::from_secs(5);
+/// What a client may send that nobody has read yet: the largest body, and a second one.
+const STREAM_WINDOW: u32 = 2 << 20;
+const CONNECTION_WINDOW: u32 = 4 << 20;
+
+/// A bound port and what is served on it.
+pub struct Listener {
+    /// For logs.
+    pub name: &'static str,
+    /// The socket.
+    pub socket: TcpListener,
+    /// TLS, where the port has it.
+    pub tls: Option<Live<ServerConfig>>,
+    /// Handlers.
+    pub router: Router,
+    /// Counts whom the handshake refuses.
+    pub metrics: Metrics,
+}
+
+/// The other side of a connection, as each of its requests knows it.
+#[derive(Clone)]
+struct Client {
+    remote: RemoteAddress,
+    connection: Connection,
+    /// What it proved to hold the key of.
+    certificates: Option<PeerCertificates>,
+    /// How long it may stay without a request, unless it showed who it is.
+    idle: Duration,
+}
+
+/// Binds a port.
+pub async fn bind(address: SocketAddr) -> io::Result<(TcpListener, SocketAddr)> {
+    let socket = TcpListener::bind(address).await?;
+    let bound = socket.local_addr()?;
+    Ok((socket, bound))
+}
+
+/// Accepts until `stop`, then lets each connection finish the request it is at. Tasks are tracked by `tasks`.
+pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationToken) {
+    let Listener {
+        name,
+        socket,
+        tls,
+        router,
+        metrics,
+    } = listener;
+    let places = Shares::new(limits::CONNECTIONS.value);
+    let mut latecomers = Latecomers::default();
+    let builder = Arc::new(builder(STANDSTILL));
+    loop {
+        let accepted = tokio::select! {
+            accepted = socket.accept() => accepted,
+            () = stop.cancelled() => return,
+        };
+        let (stream, remote) = match accepted {
+            Ok(accepted) => accepted,
+            Err(error) => {
+                tracing::warn!(port = name, %error, "a connection cannot be accepted");
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+                continue;
+            }
+        };
+        let connection = Connection::new(places.take(remote.ip().to_canonical(), 1));
+        let is_late = connection.is_late();
+        let acceptor = tls.as_ref().map(|tls| Secured {
+            port: name,
+            acceptor: tls.load_full().into(),
+            metrics: metrics.clone(),
+        });
+        let (router, builder, stop) = (router.clone(), Arc::clone(&builder), stop.clone());
+        let task = tasks.spawn(async move {
+            let client = Client {
+                remote: RemoteAddress(remote.ip()),
+                connection,
+                certificates: None,
+                idle: if is_late { LATE } else { IDLE },
+            };
+            self::connection(stream, acceptor, &builder, (router, client), stop).await;
+        });
+        if is_late && latecomers.push(task.abort_handle()) {
+            tracing::warn!(port = name, %remote, "no place is free for a connection: only probes are answered on it");
+        }
+    }
+}
+
+fn builder(standstill: Duration) -> Builder<Streams> {
+    let mut builder = Builder::new(Streams(standstill));
+    builder
+        .http1()
+        .timer(TokioTimer::new())
+        .header_read_timeout(IDLE)
+        .max_buf_size(BUFFER_BYTES)
+        .http2()
+        .timer(TokioTimer::new())
+        .initial_stream_window_size(STREAM_WINDOW)
+        .initial_connection_window_size(CONNECTION_WINDOW)
+        .max_concurrent_streams(u32::try_from(limits::STREAMS.value).unwrap_or(u32::MAX))
+        .max_header_list_size(u32::try_from(BUFFER_BYTES).unwrap_or(u32::MAX))
+        .keep_alive_interval(Duration::from_secs(10))
+        .keep_alive_timeout(Duration::from_secs(10));
+    builder
+}
+
+/// What the client showed in the handshake, leaf first.
+fn shown(connection: &rustls::ServerConnection) -> Option<PeerCertificates> {
+    let certificates = connection.peer_certificates()?;
+    let chain: Chain = certificates
+        .iter()
+        .map(|certificate| certificate.clone().into_owned())
+        .collect();
+    Some(PeerCertificates(chain))
+}
+
+async fn connection(
+    stream: TcpStream,
+    acceptor: Option<Secured>,
+    builder: &Builder<Streams>,
+    served: (Router, Client),
+    stop: CancellationToken,
+) {
+    if stream.set_nodelay(true).is_err() {
+        return;
+    }
+    match acceptor {
+        None => exchange(stream, builder, served, stop).await,
+        // On the heap: a connection without TLS has no room for one with it.
+        Some(acceptor) => Box::pin(secured(stream, acceptor, builder, served, stop)).await,
+    }
+}
+
+/// A handshake that is to come.
+struct Secured {
+    port: &'static str,
+    acceptor: TlsAcceptor,
+    metrics: Metrics,
+}
+
+async fn secured(
+    stream: TcpStream,
+    secured: Secured,
+    builder: &Builder<Streams>,
+    (router, mut client): (Router, Client),
+    stop: CancellationToken,
+) {
+    let Secured {
+        port,
+        acceptor,
+        metrics,
+    } = secured;
+    match tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
+        Ok(Ok(stream)) => {
+            client.certificates = shown(stream.get_ref().1);
+            exchange(stream, builder, (router, client), stop).await;
+        }
+        Ok(Err(error)) => {
+            metrics.tls_refused(port, refusal(&error));
+            tracing::warn!(port, remote = %client.remote.0, %error, "handshake refused");
+        }
+        Err(_) => tracing::debug!(remote = %client.remote.0, "handshake took too long"),
+    }
+}
+
+async fn exchange<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+    stream: S,
+    builder: &Builder<Streams>,
+    (router, client): (Router, Client),
+    stop: CancellationToken,
+) {
+    let (connection, idle) = (client.connection.clone(), client.idle);
+    let is_known = client.certificates.is_some();
+    let service = service_fn(move |request: Request<Incoming>| {
+        let (mut router, version) = (router.clone(), request.version());
+        let (mut request, rest) = linger::lend(request.map(Body::new));
+        let under_way = client.connection.begin();
+        request.extensions_mut().insert(client.remote);
+        request.extensions_mut().insert(client.connection.clone());
+        if let Some(certificates) = client.certificates.clone() {
+            request.extensions_mut().insert(certificates);
+        }
+        async move {
+            let response = router.call(request).await;
+            rest.discard().await;
+            response.map(|response| response.map(|body| Answer::new(body, version, under_way)))
+        }
+    });
+    // On the heap, so that the task does not keep room for moving it.
+    let mut served = Box::pin(builder.serve_connection(TokioIo::new(Patient::new(stream, STANDSTILL)), service));
+    let ended = tokio::select! {
+        ended = served.as_mut() => ended,
+        () = stop.cancelled() => {
+            served.as_mut().graceful_shutdown();
+            served.await
+        }
+        () = connection.outstays(idle), if !is_known => {
+            served.as_mut().graceful_shutdown();
+            // What it has not taken by then it does not want.
+            tokio::time::timeout(idle, served).await.unwrap_or(Ok(()))
+        }
+    };
+    if let Err(error) = ended {
+        tracing::debug!(%error, "a connection broke");
+    }
+}
+
+#[cfg(test)]
+mod patience_tests;
+#[cfg(test)]
+mod tests;
