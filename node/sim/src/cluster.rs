@@ -18,8 +18,7 @@ use crate::model::{Event, Member, NodeId, TypeConfig};
 use crate::planted::{Mistake, is_planted};
 use crate::record::Record;
 use crate::runtime::{self, Owner, kill, new_owner, pause, resume, spawn_for};
-use crate::state::Raft;
-use crate::state::{StateMachine, Visible};
+use crate::state::{Raft, StateMachine, Visible};
 use crate::volume::{Log, Volume};
 
 /// A running member.

@@ -4,7 +4,8 @@
 use std::cell::Cell;
 
 /// One mistake.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantArray)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Mistake {
     /// Entries are acknowledged before they are synced.
     AcknowledgedBeforeSync,
@@ -34,42 +35,16 @@ pub enum Mistake {
 
 impl Mistake {
     /// Every mistake.
-    pub const ALL: [Self; 12] = [
-        Self::AcknowledgedBeforeSync,
-        Self::VoteNotKept,
-        Self::TruncationNotKept,
-        Self::PurgeNotKept,
-        Self::AppliedOutsideTheBatch,
-        Self::CallsOutsideTheBatch,
-        Self::SnapshotHalfInstalled,
-        Self::SnapshotBehindTheState,
-        Self::DamagedEntrySkipped,
-        Self::IdUsedAgain,
-        Self::LeaderReadsAlone,
-        Self::ReadIndexUsedAgain,
-    ];
+    pub const ALL: &[Self] = <Self as strum::VariantArray>::VARIANTS;
 
     /// Its name.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::AcknowledgedBeforeSync => "acknowledged-before-sync",
-            Self::VoteNotKept => "vote-not-kept",
-            Self::TruncationNotKept => "truncation-not-kept",
-            Self::PurgeNotKept => "purge-not-kept",
-            Self::AppliedOutsideTheBatch => "applied-outside-the-batch",
-            Self::CallsOutsideTheBatch => "calls-outside-the-batch",
-            Self::SnapshotHalfInstalled => "snapshot-half-installed",
-            Self::SnapshotBehindTheState => "snapshot-behind-the-state",
-            Self::DamagedEntrySkipped => "damaged-entry-skipped",
-            Self::IdUsedAgain => "id-used-again",
-            Self::LeaderReadsAlone => "leader-reads-alone",
-            Self::ReadIndexUsedAgain => "read-index-used-again",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     /// The mistake of this name.
     pub fn named(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|mistake| mistake.name() == name)
+        Self::ALL.iter().copied().find(|mistake| mistake.name() == name)
     }
 }
 
