@@ -12,8 +12,8 @@ use super::confman;
 use super::cost::Cost;
 use super::error::{Defect, SchemaError, shortened};
 use super::graph;
-use super::survey::{Applies, Survey};
-use super::vocabulary;
+use super::survey::Survey;
+use super::vocabulary::{self, Applies};
 
 /// One accepted schema, ready to judge.
 pub struct CompiledSchema {

@@ -9,7 +9,7 @@ use jsonschema::{Keyword, ValidationError};
 use serde_json::{Map, Value};
 
 use super::error::{Defect, SchemaError, shortened};
-use super::survey::join;
+use super::pointer::join;
 
 /// The keyword that may stand at any value, not only at a key.
 pub(super) const ALLOWED_VALUES: &str = "x-confman-allowed-values";

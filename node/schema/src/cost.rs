@@ -11,8 +11,8 @@ use confman_core::value::ConfigValue;
 
 use super::error::{Defect, SchemaError};
 use super::measure::pattern_steps;
-use super::survey::{Applies, Subschema, Survey};
-use super::vocabulary;
+use super::survey::{Subschema, Survey};
+use super::vocabulary::{self, Applies};
 
 /// Most keywords that may look at one place of a value.
 pub(super) const MAX_LOOKS: u64 = 10_000;

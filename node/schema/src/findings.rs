@@ -12,7 +12,7 @@ use super::confman;
 use super::cost::Cost;
 use super::measure::Size;
 use super::object::NamespaceObject;
-use super::survey::join;
+use super::pointer::join;
 
 /// Most work of one validation (looks: places times keywords; steps of regular expressions: letters times their size): about
 /// a second.

@@ -6,7 +6,8 @@ use confman_core::schema::KeyRules;
 
 use super::confman;
 use super::error::{Defect, SchemaError};
-use super::survey::{Applies, Survey};
+use super::survey::Survey;
+use super::vocabulary::Applies;
 
 /// Longest chain of subschemas that judge the same value; bounds the stack.
 pub(super) const MAX_CHAIN: usize = 24;

@@ -198,7 +198,7 @@ impl Holding {
 
 fn at_key(key: &str, keyword: &str, message: String) -> Violation {
     Violation {
-        pointer: super::survey::join("", key),
+        pointer: super::pointer::join("", key),
         keyword: keyword.to_owned(),
         message,
         choices: BTreeMap::new(),

@@ -17,6 +17,7 @@ mod graph;
 mod holding;
 mod measure;
 mod object;
+mod pointer;
 mod survey;
 mod vocabulary;
 

@@ -2,46 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use confman_core::json::pointer_token;
 use confman_core::schema::{KeyRules, MAX_PATTERN_BYTES, MAX_PATTERNS, MAX_SCHEMA_DEPTH, MAX_SUBSCHEMAS};
 use serde_json::{Map, Value};
 
 use super::confman;
 use super::error::{Defect, SchemaError, shortened};
-use super::vocabulary::{self, Applicator};
+use super::pointer::join;
+use super::vocabulary::{self, Applicator, Applies};
 
 /// The only dialect.
 const DIALECT: &str = "https://json-schema.org/draft/2020-12/schema";
-
-/// How one subschema applies another, seen from the value that the first one judges.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Applies {
-    /// To the same value: `allOf`, `$ref`, `$dynamicRef`.
-    Always,
-    /// To the same value, under a condition or as an alternative: `anyOf`, `if`, `not`, …
-    Sometimes,
-    /// To one property.
-    Property(String),
-    /// To the properties whose names match: `patternProperties`.
-    Matching(String),
-    /// To the properties that neither `properties` nor `patternProperties` name.
-    Additional,
-    /// To what no other keyword looked at: `unevaluatedProperties`, `unevaluatedItems`.
-    Unevaluated,
-    /// To the names of properties.
-    Names,
-    /// To one item.
-    Item(usize),
-    /// To items: `items`, `contains`.
-    Items,
-}
-
-impl Applies {
-    /// True where the same value is judged.
-    pub(super) fn in_place(&self) -> bool {
-        matches!(self, Self::Always | Self::Sometimes)
-    }
-}
 
 /// One subschema.
 pub(super) struct Subschema<'a> {
@@ -248,11 +218,6 @@ impl<'a> Survey<'a> {
 fn shape(keyword: &str, wanted: &'static str) -> Defect {
     let keyword = keyword.to_owned();
     Defect::Shape { keyword, wanted }
-}
-
-/// `pointer` with one more token (RFC 6901).
-pub(super) fn join(pointer: &str, token: &str) -> String {
-    format!("{pointer}{}", pointer_token(token))
 }
 
 fn percent_decoded(text: &str) -> Option<String> {

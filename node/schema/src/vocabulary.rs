@@ -1,6 +1,34 @@
 //! The keywords of JSON Schema 2020-12: which hold subschemas and how they apply them, which are known, which refused.
 
-use super::survey::Applies;
+/// How one subschema applies another, seen from the value that the first one judges.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Applies {
+    /// To the same value: `allOf`, `$ref`, `$dynamicRef`.
+    Always,
+    /// To the same value, under a condition or as an alternative: `anyOf`, `if`, `not`, …
+    Sometimes,
+    /// To one property.
+    Property(String),
+    /// To the properties whose names match: `patternProperties`.
+    Matching(String),
+    /// To the properties that neither `properties` nor `patternProperties` name.
+    Additional,
+    /// To what no other keyword looked at: `unevaluatedProperties`, `unevaluatedItems`.
+    Unevaluated,
+    /// To the names of properties.
+    Names,
+    /// To one item.
+    Item(usize),
+    /// To items: `items`, `contains`.
+    Items,
+}
+
+impl Applies {
+    /// True where the same value is judged.
+    pub(super) fn in_place(&self) -> bool {
+        matches!(self, Self::Always | Self::Sometimes)
+    }
+}
 
 /// Where a keyword holds subschemas, and what each one applies to.
 pub(super) enum Applicator {

@@ -18,7 +18,6 @@ use super::history;
 use super::places::{Place, Places, Refused};
 use super::start::{Start, end_of};
 use super::table::{Interest, Next, Sizes, Table};
-use super::watcher::Watcher;
 
 /// What is remembered: under 10 MiB of changes, and half a kilobyte for each interest.
 const SIZES: Sizes = Sizes {
@@ -85,11 +84,6 @@ impl Feed {
     pub async fn start(&self, asked: Option<AuditPosition>) -> Result<Start, ReadError> {
         self.look(move |state| state.read(|view| Start::find(view, asked)))
             .await
-    }
-
-    /// Watches from behind `position` on.
-    pub fn watch(&self, place: Place, interest: Interest, filter: Filter, position: AuditPosition) -> Watcher {
-        Watcher::new(self.clone(), place, interest, filter, position)
     }
 
     /// The state that the changes are of.

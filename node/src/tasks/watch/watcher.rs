@@ -38,8 +38,15 @@ pub struct Watcher {
     _place: Place,
 }
 
+impl Feed {
+    /// Watches from behind `position` on.
+    pub fn watch(&self, place: Place, interest: Interest, filter: Filter, position: AuditPosition) -> Watcher {
+        Watcher::new(self.clone(), place, interest, filter, position)
+    }
+}
+
 impl Watcher {
-    pub(super) fn new(feed: Feed, place: Place, interest: Interest, filter: Filter, position: AuditPosition) -> Self {
+    fn new(feed: Feed, place: Place, interest: Interest, filter: Filter, position: AuditPosition) -> Self {
         let wake = feed.join(&interest);
         Self {
             feed,
