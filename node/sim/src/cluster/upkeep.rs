@@ -6,10 +6,10 @@ use confman_replication::membership::{
     self as plan, Admission, CHANGE_TIMEOUT, INTERVAL, QUORUM_WAIT, Removal, Replacement, Step,
 };
 use confman_replication::progress::has_quorum;
-use openraft::ChangeMembers;
+use openraft::{ChangeMembers, RaftMetrics};
 
 use crate::cluster::{Cluster, Process};
-use crate::model::{LogId, Member, NodeId};
+use crate::model::{LogId, Member, NodeId, TypeConfig};
 use crate::runtime::{now, sleep, timeout};
 
 type View = plan::View<LogId>;
@@ -95,8 +95,9 @@ fn view(process: &Process) -> Option<View> {
 /// Changes the voters if a majority of the new ones answers a heartbeat.
 async fn change_voters(process: &Process, view: &View, voters: BTreeSet<NodeId>) -> bool {
     let (asked, wait) = (now(), process.raft.wait(Some(QUORUM_WAIT)));
-    let quorum = wait.metrics(|metrics| has_quorum(metrics, &voters, now() - asked), "a quorum");
-    let has_answered = process.raft.trigger().heartbeat().await.is_ok() && quorum.await.is_ok();
+    let quorum = |metrics: &RaftMetrics<TypeConfig>| has_quorum(metrics, &voters, now() - asked);
+    let has_answered =
+        process.raft.trigger().heartbeat().await.is_ok() && wait.metrics(quorum, "a quorum").await.is_ok();
     has_answered && submit(process, view, ChangeMembers::ReplaceAllVoters(voters)).await
 }
 
