@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use confman_core::access::Role;
 use confman_core::principal::Principal;
-use confman_node::audit::{Anchor, Finding, Verified, verify};
+use confman_node::cli::audit::{Anchor, Finding, Verified, verify};
 use confman_testing::alter::{edits, moves, rechained};
 use reqwest::Method;
 use serde_json::Value;

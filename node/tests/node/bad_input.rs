@@ -305,8 +305,9 @@ async fn the_couriers_bodies_are_checked_too() {
     bad_path["spec"]["key"] = "../x".into();
     let cases = [(unknown, "surprise"), (wrong_type, "spec.key"), (bad_path, "spec.key")];
     for (body, field) in cases {
-        let parsed =
-            confman_node::http::body::parse_json::<confman_core::proposal::SubmitRequest>(body.to_string().as_bytes());
+        let parsed = confman_node::http::extract::body::parse_json::<confman_core::proposal::SubmitRequest>(
+            body.to_string().as_bytes(),
+        );
         let problem = parsed.expect_err("the body is wrong");
         assert_eq!(problem.field.as_deref(), Some(field), "{}", problem.detail);
     }

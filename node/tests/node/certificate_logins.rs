@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::identity::Identity;
 use confman_core::principal::Principal;
-use confman_node::tls::Holder;
+use confman_node::net::tls::Holder;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,
     KeyUsagePurpose,

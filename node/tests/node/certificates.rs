@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use confman_core::ids::ClusterId;
-use confman_node::tls::Holder;
+use confman_node::net::tls::Holder;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose,
     SanType,

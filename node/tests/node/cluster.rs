@@ -14,7 +14,7 @@ use confman_core::namespace::Workflow;
 use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
 use confman_node::auth::api_keys::{digest_of, generate};
-use confman_node::tls::Holder;
+use confman_node::net::tls::Holder;
 use tempfile::TempDir;
 
 use crate::certificates::Authority;
@@ -172,7 +172,7 @@ impl Cluster {
     }
 
     fn stamp_key(&self) -> StampKey {
-        let in_a_month = confman_node::clock::now().as_millis() + 30 * 24 * 3_600_000;
+        let in_a_month = confman_node::time::now().as_millis() + 30 * 24 * 3_600_000;
         self.stamper.key(Timestamp::from_millis(in_a_month))
     }
 

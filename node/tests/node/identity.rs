@@ -5,7 +5,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use confman_api::problem::ProblemType;
 use confman_core::identity::{Identity, Issuer, IssuerKeys, SigningAlgorithm};
 use confman_core::principal::Principal;
-use confman_node::clock::now;
+use confman_node::time::now;
 use ed25519_dalek::{Signer as _, SigningKey};
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -4,8 +4,8 @@ use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::listing::Paging;
 use confman_api::problem::ProblemType;
 use confman_core::ids::Timestamp;
-use confman_node::clock::now;
 use confman_node::node::Node;
+use confman_node::time::now;
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -23,7 +23,12 @@ impl Dev {
     async fn start() -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let admin = confman_node::auth::api_keys::generate("test").expect("randomness is there");
-        let node = confman_node::dev::start(folder.path(), 0, &admin, confman_node::webhooks::Options::default());
+        let node = confman_node::cli::dev::start(
+            folder.path(),
+            0,
+            &admin,
+            confman_node::tasks::webhooks::Options::default(),
+        );
         let dev = Self {
             node: node.await.expect("it starts"),
             folder,
@@ -55,7 +60,7 @@ impl Dev {
 
     /// What a person of dev mode sends as `Authorization`.
     fn token(&self, name: &str) -> String {
-        let people = confman_node::dev::People::of(self.folder.path()).expect("the people are there");
+        let people = confman_node::cli::dev::People::of(self.folder.path()).expect("the people are there");
         format!("Bearer {}", people.token(name))
     }
 

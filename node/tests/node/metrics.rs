@@ -6,7 +6,7 @@ use std::path::Path;
 use confman_api::problem::ProblemType;
 use confman_api::routes::ROUTES;
 use confman_core::access::Role;
-use confman_node::metrics::{CONTENT_TYPE, Metrics};
+use confman_node::telemetry::metrics::{CONTENT_TYPE, Metrics};
 use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};

@@ -78,7 +78,7 @@ impl Stamper {
             governance_digest: governance_digest(&NamespaceSettings::governed(governance.clone())),
             previous: None,
             user: user("root"),
-            time: confman_node::clock::now(),
+            time: confman_node::time::now(),
         });
         DeclareNamespace {
             claim: Claim {
@@ -112,7 +112,7 @@ impl Stamper {
             spec_digest: spec_digest(&spec),
             user: user(who),
             nonce: uuid::Uuid::new_v4().simple().to_string(),
-            time: confman_node::clock::now(),
+            time: confman_node::time::now(),
         });
         SubmitRequest {
             request_id: RequestId::parse(id).expect("a valid id"),
@@ -135,7 +135,7 @@ impl Stamper {
             user: user(who),
             decision,
             comment: None,
-            time: confman_node::clock::now(),
+            time: confman_node::time::now(),
         });
         ReviewRequest {
             request_id: request.id.clone(),

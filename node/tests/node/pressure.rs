@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use confman_api::limits;
 use confman_api::problem::ProblemType;
 use confman_core::proposal::{Command as Proposed, CompareReplicas};
-use confman_node::propose::ProposeError;
+use confman_node::raft::propose::ProposeError;
 use futures::FutureExt as _;
 use reqwest::Method;
 use serde_json::json;

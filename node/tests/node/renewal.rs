@@ -1,9 +1,9 @@
 //! Certificates are renewed while nodes run, and each is worth something in the hands of its own member only.
 
+use confman_node::net::tls::{Holder, NodeCertificate, TlsFolder};
 use confman_node::raft::channel::Connector;
 use confman_node::raft::peers::{MemberClients, Peers};
 use confman_node::raft::wire::{Frame, Speaker};
-use confman_node::tls::{Holder, NodeCertificate, TlsFolder};
 use confman_store::Member;
 use reqwest::Method;
 use serde_json::json;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use confman_api::problem::ProblemType;
 use confman_core::access::Role;
 use confman_node::auth::api_keys::{digest_of, generate};
-use confman_node::tls::Holder;
+use confman_node::net::tls::Holder;
 use reqwest::Method;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};

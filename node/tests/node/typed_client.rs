@@ -355,7 +355,7 @@ async fn admins_look_after_the_cluster_and_two_of_them_add_a_stamp_key() {
     let dev = Dev::start();
     let Dev { program, ada, bob, .. } = &dev;
     let public_key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]).verifying_key();
-    let in_a_day = confman_node::clock::now().as_millis() + 24 * 3_600_000;
+    let in_a_day = confman_node::time::now().as_millis() + 24 * 3_600_000;
     let key = StampKey {
         key_id: "second".to_owned(),
         public_key: public_key.as_bytes().to_vec(),

@@ -19,9 +19,14 @@ impl Dev {
     pub(crate) async fn start() -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let key = confman_node::auth::api_keys::generate("test").expect("randomness is there");
-        let node = confman_node::dev::start(folder.path(), 0, &key, confman_node::webhooks::Options::default())
-            .await
-            .expect("it starts");
+        let node = confman_node::cli::dev::start(
+            folder.path(),
+            0,
+            &key,
+            confman_node::tasks::webhooks::Options::default(),
+        )
+        .await
+        .expect("it starts");
         Self {
             _folder: folder,
             node,

@@ -8,10 +8,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::ids::NamespacePath;
 use confman_core::webhook::{DeliveryResult, FailureCause, WebhookHeaders, WebhookUrl};
-use confman_node::webhooks::address::AddressRules;
-use confman_node::webhooks::resolve::Names;
-use confman_node::webhooks::secret::Secrets;
-use confman_node::webhooks::send::{Message, Sender};
+use confman_node::tasks::webhooks::address::AddressRules;
+use confman_node::tasks::webhooks::resolve::Names;
+use confman_node::tasks::webhooks::secret::Secrets;
+use confman_node::tasks::webhooks::send::{Message, Sender};
 use rustls::RootCertStore;
 
 use super::receiver::{Answer, NAME, Receiver};

@@ -8,8 +8,8 @@ use confman_core::proposal::{Command, PutNamespace};
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, TargetHealth};
 use confman_node::node::Node;
-use confman_node::webhooks::Options;
-use confman_node::webhooks::address::AddressRules;
+use confman_node::tasks::webhooks::Options;
+use confman_node::tasks::webhooks::address::AddressRules;
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -34,7 +34,7 @@ pub(super) async fn start(folder: &Path) -> Node {
         },
         ca_file: None,
     };
-    let started = confman_node::dev::start(&folder.join("data"), 0, KEY, options).await;
+    let started = confman_node::cli::dev::start(&folder.join("data"), 0, KEY, options).await;
     started.expect("the node starts")
 }
 

@@ -2,8 +2,8 @@
 
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, Timestamp};
-use confman_node::clock::now;
 use confman_node::node::Node;
+use confman_node::time::now;
 use reqwest::Method;
 use serde_json::{Value, json};
 
