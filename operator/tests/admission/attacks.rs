@@ -2,16 +2,15 @@
 
 use confman_crds::PublishRequest;
 use confman_operator::translate;
+use confman_operator_testing::service::{account, pki, webhooks};
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::{DIGEST, World, refusal, spec};
 use k8s_openapi::api::admissionregistration::v1::ValidatingAdmissionPolicy;
 use k8s_openapi::api::authorization::v1::SubjectAccessReview;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
-
-use crate::service::{account, pki, webhooks};
-use crate::wait::eventually;
-use crate::world::{DIGEST, World, refusal, spec};
 
 fn review(reviewer: &str) -> Value {
     json!({"reviewer": reviewer, "decision": "Approve", "reviewedDigest": DIGEST})
@@ -85,7 +84,7 @@ async fn nobody_acts_as_another_without_the_right_to() {
     let world = World::new().await;
     world.accepted("as").await;
     for groups in [None, Some(vec!["system:masters".to_owned()])] {
-        let mut config = crate::kubernetes::config("ada").await;
+        let mut config = confman_operator_testing::kubernetes::config("ada").await;
         config.auth_info.impersonate = Some("bob".to_owned());
         config.auth_info.impersonate_groups = groups;
         let api = Api::<PublishRequest>::namespaced(Client::try_from(config).expect("a client"), &world.namespace);
@@ -100,7 +99,7 @@ async fn nobody_acts_as_another_without_the_right_to() {
 async fn who_acts_as_another_is_in_the_audit_log_of_the_api_server() {
     let world = World::new().await;
     world.accepted("as-bob").await;
-    let mut config = crate::kubernetes::config("platform").await;
+    let mut config = confman_operator_testing::kubernetes::config("platform").await;
     config.auth_info.impersonate = Some("bob".to_owned());
     let api = Api::<PublishRequest>::namespaced(Client::try_from(config).expect("a client"), &world.namespace);
     let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review("bob")}]);
@@ -205,7 +204,7 @@ async fn the_operator_reviews_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_label_takes_an_object_out_of_sight() {
     World::empty().await;
-    let client = crate::kubernetes::client("admin").await;
+    let client = confman_operator_testing::kubernetes::client("admin").await;
     for webhook in webhooks(&client).await {
         let selector = webhook.object_selector.unwrap_or_default();
         assert_eq!(selector, LabelSelector::default(), "{}", webhook.name);
@@ -249,7 +248,7 @@ async fn our_roles_open_no_door_beside_the_requests() {
             "{answer:?}"
         );
     }
-    let questions = Api::<SubjectAccessReview>::all(crate::kubernetes::client("admin").await);
+    let questions = Api::<SubjectAccessReview>::all(confman_operator_testing::kubernetes::client("admin").await);
     for user in ["ada", "bob", "dan"] {
         for (group, resource, subresource, verb) in [
             ("", "pods", "ephemeralcontainers", "patch"),

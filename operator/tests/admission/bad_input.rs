@@ -3,12 +3,11 @@
 
 use confman_api::webhook::Network;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use confman_operator_testing::service::account;
+use confman_operator_testing::world::{DIGEST, World, refusal, spec};
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, CustomResourceExt};
 use serde_json::{Value, json};
-
-use crate::service::account;
-use crate::world::{DIGEST, World, refusal, spec};
 
 /// A spec with one mistake, and the field that the refusal must name.
 struct Case {

@@ -3,12 +3,11 @@
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP};
 use confman_operator::translate;
+use confman_operator_testing::service::account;
+use confman_operator_testing::world::{DIGEST, World, refusal};
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
-
-use crate::service::account;
-use crate::world::{DIGEST, World, refusal};
 
 const NAME: &str = "demo";
 

@@ -1,13 +1,12 @@
 //! Deleting: a request by its requester or by who could reject it, a declaration by who governs, everything by Kubernetes itself.
 
 use confman_crds::{ConfigNamespace, PublishRequest};
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::{World, refusal};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::Api;
 use kube::api::DeleteParams;
 use serde_json::json;
-
-use crate::wait::eventually;
-use crate::world::{World, refusal};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_open_request_is_deleted_by_its_requester_or_an_approver_only() {
@@ -52,7 +51,7 @@ async fn a_declaration_is_deleted_by_who_governs_only() {
 async fn a_kubernetes_namespace_is_emptied_when_it_is_deleted() {
     let world = World::new().await;
     world.accepted("open").await;
-    let api = Api::<Namespace>::all(crate::kubernetes::client("admin").await);
+    let api = Api::<Namespace>::all(confman_operator_testing::kubernetes::client("admin").await);
     api.delete(&world.namespace, &DeleteParams::default())
         .await
         .expect("admin may");

@@ -1,18 +1,17 @@
 //! Layers that are away: the others refuse what they can, and what needs none of them goes on.
 
 use confman_crds::PublishRequest;
+use confman_operator_testing::service::WITHOUT_POLICIES;
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::{DIGEST, World, refusal, spec};
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use kube::Api;
 use kube::api::{DeleteParams, ListParams, PostParams};
 use serde_json::json;
 
-use crate::service::WITHOUT_POLICIES;
-use crate::wait::eventually;
-use crate::world::{DIGEST, World, refusal, spec};
-
 /// Has the API server call the webhook of `world` where nobody listens.
 async fn take_admission_down(world: &World) {
-    let api = Api::<MutatingWebhookConfiguration>::all(crate::kubernetes::client("admin").await);
+    let api = Api::<MutatingWebhookConfiguration>::all(confman_operator_testing::kubernetes::client("admin").await);
     let mut configuration = api.get("confman-admission").await.expect("it is installed");
     let name = format!("down-{}", world.namespace);
     configuration.metadata = serde_json::from_value(json!({"name": name})).expect("metadata");

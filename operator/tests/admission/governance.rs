@@ -3,13 +3,12 @@
 use confman_api::digest::Digest;
 use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
 use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
+use confman_operator_testing::service::account;
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::{DIGEST, World, refusal};
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::json;
-
-use crate::service::account;
-use crate::wait::eventually;
-use crate::world::{DIGEST, World, refusal};
 
 const NAME: &str = "payments";
 

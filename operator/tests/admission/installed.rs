@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use confman_crds::PublishRequest;
 use confman_operator::check::check;
+use confman_operator_testing::service::{account, webhooks};
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::{World, refusal};
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebhookConfiguration};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
@@ -12,10 +15,6 @@ use kube::api::{DeleteParams, DynamicObject, ListParams, Patch, PatchParams, Pos
 use kube::{Api, Client, ResourceExt as _};
 use serde::Deserialize as _;
 use serde_json::json;
-
-use crate::service::{account, webhooks};
-use crate::wait::eventually;
-use crate::world::{World, refusal};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn replicas_share_one_key_that_nobody_else_reads() {
@@ -34,7 +33,7 @@ async fn replicas_share_one_key_that_nobody_else_reads() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_webhook_that_is_installed_again_is_soon_trusted() {
     World::empty().await;
-    let client = crate::kubernetes::client("admin").await;
+    let client = confman_operator_testing::kubernetes::client("admin").await;
     // One more, which sees nothing: the other tests need theirs.
     let mut again = webhooks(&client).await.remove(0);
     again.client_config.ca_bundle = None;
@@ -65,7 +64,10 @@ async fn a_webhook_that_is_installed_again_is_soon_trusted() {
 async fn only_admission_writes_the_public_keys() {
     let world = World::empty().await;
     world.stamp_key().await;
-    let api = Api::<ConfigMap>::namespaced(crate::kubernetes::client("admin").await, "confman-system");
+    let api = Api::<ConfigMap>::namespaced(
+        confman_operator_testing::kubernetes::client("admin").await,
+        "confman-system",
+    );
     let forged = Patch::Merge(json!({"data": {"keys.json": "[]"}}));
     let patched = api.patch("confman-stamp-keys", &PatchParams::default(), &forged).await;
     let one = api.delete("confman-stamp-keys", &DeleteParams::default()).await;
@@ -88,7 +90,7 @@ async fn only_admission_writes_the_public_keys() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_check_tells_what_works_and_what_does_not() {
     World::empty().await;
-    let client = crate::kubernetes::client("admin").await;
+    let client = confman_operator_testing::kubernetes::client("admin").await;
     let [admission, policies, operator] = check(&client, "confman-system", Duration::from_secs(5)).await;
     assert_eq!((admission.1, policies.1), (Ok(()), Ok(())));
     let why = operator.1.expect_err("no operator runs here");
@@ -101,7 +103,7 @@ async fn a_check_tells_what_works_and_what_does_not() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_api_server_finds_nothing_wrong_with_the_definitions() {
     World::empty().await;
-    let api = Api::<CustomResourceDefinition>::all(crate::kubernetes::client("admin").await);
+    let api = Api::<CustomResourceDefinition>::all(confman_operator_testing::kubernetes::client("admin").await);
     for definition in confman_crds::manifest::definitions().expect("the definitions can be made") {
         let found = api.get(&definition.name_any()).await.expect("it is installed");
         let conditions = found.status.and_then(|status| status.conditions).unwrap_or_default();
@@ -110,7 +112,7 @@ async fn the_api_server_finds_nothing_wrong_with_the_definitions() {
             .find(|condition| condition.type_ == "NonStructuralSchema");
         assert!(structural.is_none(), "{structural:?}");
     }
-    let requests = Api::<PublishRequest>::all(crate::kubernetes::client("admin").await);
+    let requests = Api::<PublishRequest>::all(confman_operator_testing::kubernetes::client("admin").await);
     requests
         .list(&kube::api::ListParams::default())
         .await
@@ -120,7 +122,7 @@ async fn the_api_server_finds_nothing_wrong_with_the_definitions() {
 #[tokio::test(flavor = "multi_thread")]
 async fn samples_are_taken_in_the_order_of_their_names() {
     World::empty().await;
-    let client = crate::kubernetes::client("admin").await;
+    let client = confman_operator_testing::kubernetes::client("admin").await;
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/samples");
     let mut files: Vec<_> = std::fs::read_dir(folder)
         .expect("the samples are there")

@@ -7,14 +7,8 @@ mod deletion;
 mod gone;
 mod governance;
 mod installed;
-#[path = "../support/kubernetes.rs"]
-mod kubernetes;
 mod meddler;
 mod policies;
 mod requests;
 mod reviews;
-mod service;
 mod serving;
-#[path = "../support/wait.rs"]
-mod wait;
-mod world;

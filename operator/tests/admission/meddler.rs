@@ -7,6 +7,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::digest::spec_digest;
 use confman_operator::translate;
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::{World, spec};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::service::TowerToHyperService;
@@ -17,9 +19,6 @@ use rustls::ServerConfig;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
-
-use crate::wait::eventually;
-use crate::world::{World, spec};
 
 const OTHER_VALUE: &str = "what nobody asked for";
 
@@ -67,7 +66,7 @@ async fn what_another_webhook_changes_after_admission_is_not_signed() {
         "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": world.namespace}},
         "rules": [{"apiGroups": ["confman.io"], "apiVersions": ["*"], "resources": ["publishrequests"], "operations": ["CREATE"]}]}]});
     let webhook: MutatingWebhookConfiguration = serde_json::from_value(webhook).expect("a webhook");
-    let api = Api::all(crate::kubernetes::client("admin").await);
+    let api = Api::all(confman_operator_testing::kubernetes::client("admin").await);
     let made = api.create(&PostParams::default(), &webhook).await;
     made.expect("it can be made");
     let changed = eventually("it is called", async || {

@@ -1,11 +1,10 @@
 //! The layers behind the webhook, alone: where it is not called, an object without a stamp is refused all the same.
 
 use confman_crds::PublishRequest;
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::{DIGEST, World, refusal, spec};
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
-
-use crate::wait::eventually;
-use crate::world::{DIGEST, World, refusal, spec};
 
 fn requested_by(username: &str) -> Value {
     json!({"username": username, "clusterId": "c", "specDigest": DIGEST, "nonce": "n", "time": "t", "keyId": "k",

@@ -3,10 +3,9 @@
 use confman_api::digest::spec_digest;
 use confman_crds::PublishRequest;
 use confman_operator::translate;
+use confman_operator_testing::world::{World, refusal, spec};
 use kube::api::{ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
-
-use crate::world::{World, refusal, spec};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn admission_writes_who_asks_and_signs_it() {
@@ -168,7 +167,7 @@ async fn a_number_that_the_api_server_may_have_rounded_is_warned_about() {
             world.namespace
         );
         let request = http::Request::post(path).header("content-type", "application/json");
-        let client = crate::kubernetes::client("ada").await;
+        let client = confman_operator_testing::kubernetes::client("ada").await;
         let answer = client
             .send(request.body(body.into_bytes().into()).expect("a request"))
             .await;

@@ -2,10 +2,9 @@
 
 use confman_crds::PublishRequest;
 use confman_operator::translate;
+use confman_operator_testing::world::{DIGEST, World, refusal};
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
-
-use crate::world::{DIGEST, World, refusal};
 
 fn stamps(object: &PublishRequest) -> Vec<&str> {
     let reviews = object.status.as_ref().map(|status| status.reviews.as_slice());

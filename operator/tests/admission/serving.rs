@@ -4,6 +4,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use confman_operator_testing::service::{account, listener, pki, replica, webhooks};
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::World;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client};
@@ -15,10 +18,6 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_util::sync::CancellationToken;
-
-use crate::service::{account, listener, pki, replica, webhooks};
-use crate::wait::eventually;
-use crate::world::World;
 
 /// A replica of a test's own, beside the two of everybody.
 struct Replica {
@@ -61,7 +60,7 @@ async fn is_ready(observe: SocketAddr) -> Result<(), String> {
 /// Asks in bob's name, as `shown` (the stem of a certificate), or without one.
 async fn ask(webhook: SocketAddr, shown: Option<&str>) -> std::io::Result<String> {
     let mut roots = RootCertStore::empty();
-    let configured = webhooks(&crate::kubernetes::client("admin").await).await;
+    let configured = webhooks(&confman_operator_testing::kubernetes::client("admin").await).await;
     let bundle = configured[0].client_config.ca_bundle.as_ref().expect("it is written");
     for ca in CertificateDer::pem_slice_iter(&bundle.0) {
         roots.add(ca.expect("a certificate")).expect("a CA");
@@ -123,7 +122,7 @@ async fn a_replica_that_leaves_is_not_ready_and_still_answers_who_is_sent_to_it(
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_is_refused_while_the_certificate_is_renewed() {
     let world = World::new().await;
-    let client = crate::kubernetes::client("admin").await;
+    let client = confman_operator_testing::kubernetes::client("admin").await;
     let bundle = async || {
         let configured = webhooks(&client).await;
         configured[0].client_config.ca_bundle.clone().expect("it is written").0

@@ -2,6 +2,7 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -9,7 +10,6 @@ use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
-use crate::wait::eventually;
 use crate::world::{CLUSTER, World, request_spec};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -256,7 +256,7 @@ async fn an_object_that_nobody_can_read_hides_no_other() {
     );
     world.create_request("good", "ada", "v2").await;
     world.wait_state("good", "PendingReview").await;
-    crate::wait::eventually("the deep one is reported", async || {
+    confman_operator_testing::wait::eventually("the deep one is reported", async || {
         let path = format!(
             "/apis/confman.io/v1alpha1/namespaces/{}/publishrequests/deep",
             world.namespace

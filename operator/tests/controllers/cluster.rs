@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use confman_api::client::{Client, ClientOptions, Credential};
 use confman_crds::{ConfigNamespace, ConfmanCluster};
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret, Service, ServiceAccount};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
@@ -11,7 +12,6 @@ use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
-use crate::wait::eventually;
 use crate::world::{CLUSTER, World};
 
 #[tokio::test(flavor = "multi_thread")]

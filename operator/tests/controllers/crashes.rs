@@ -3,6 +3,7 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, PublishRequest};
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use kube::ResourceExt as _;
@@ -15,7 +16,6 @@ use crate::process::Process;
 use crate::proxy::{Ending, Manner, Proxy};
 use crate::relay::Relay;
 use crate::rights;
-use crate::wait::eventually;
 use crate::world::{CLUSTER, World, has, request_spec};
 
 /// Looks that an operator may need for one object after another one has ended in the middle.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::Decision;
 use confman_crds::{ConfmanCluster, ConfmanClusterStatus};
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
@@ -15,7 +16,6 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::kubelet::Kubelet;
-use crate::wait::eventually;
 use crate::world::{CLUSTER, World, has};
 
 /// Reads the same value of node 0 again and again, which stays whatever comes and goes.

@@ -3,13 +3,13 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::{ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
-use crate::wait::eventually;
 use crate::world::{CLUSTER, World, has};
 
 /// Another Kubernetes namespace, from which objects refer to the cluster of `world`.
@@ -100,8 +100,8 @@ fn stamp_of(cluster: &ConfmanCluster) -> Option<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_kubernetes_namespace_declares_what_is_delegated_to_it_and_nothing_else() {
-    let client = crate::kubernetes::client("admin").await;
-    let namespace = crate::kubernetes::namespace(&client).await;
+    let client = confman_operator_testing::kubernetes::client("admin").await;
+    let namespace = confman_operator_testing::kubernetes::namespace(&client).await;
     let delegated = |paths: Value| json!({"delegations": [{"kubernetesNamespace": namespace, "paths": paths}]});
     let mut spec = delegated(json!(["/teams/payments"]));
     spec["rootAdmins"] = json!(["user:platform", "user:deputy"]);

@@ -4,6 +4,7 @@
 use std::time::{Duration, Instant};
 
 use confman_api::internal::Decision;
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::api::{Patch, PatchParams};
@@ -12,7 +13,6 @@ use serde_json::json;
 use crate::proxy::{Ending, Manner, Proxy};
 use crate::reader::place;
 use crate::rights;
-use crate::wait::eventually;
 use crate::world::{CLUSTER, World, request_spec};
 
 const REQUESTS: usize = 12;

@@ -2,12 +2,12 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
-use crate::wait::eventually;
 use crate::world::{World, has};
 
 /// Makes these the reviews of what the object `name` waits for.

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, PublishRequest};
+use confman_operator_testing::wait::eventually;
 use futures::{StreamExt as _, TryStreamExt as _};
 use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
@@ -16,7 +17,6 @@ use tokio_util::sync::CancellationToken;
 use crate::process::Process;
 use crate::proxy::{Manner, Proxy};
 use crate::rights;
-use crate::wait::eventually;
 use crate::world::{World, request_spec};
 
 /// People at work at the same moment.

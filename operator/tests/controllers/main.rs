@@ -9,10 +9,7 @@ mod delegations;
 mod faults;
 mod governance;
 mod kubelet;
-#[path = "../support/kubernetes.rs"]
-mod kubernetes;
 mod load;
-mod nodes;
 mod operations;
 mod people;
 mod process;
@@ -28,7 +25,5 @@ mod schemas;
 mod secured;
 mod trust;
 mod volumes;
-#[path = "../support/wait.rs"]
-mod wait;
 mod webhooks;
 mod world;

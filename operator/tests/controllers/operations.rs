@@ -5,11 +5,11 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::{Decision, Governance, NamespaceSettings};
 use confman_api::namespace::{PublishMode, SchemaBinding, Workflow};
 use confman_crds::{PublishRequest, PublishRequestSpec, PublishRequestStatus};
+use confman_operator_testing::wait::eventually;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
 use crate::reader::{KEY, place};
-use crate::wait::eventually;
 use crate::world::{World, has};
 
 /// A spec about `api-version`, with `more` in it.

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, PublishRequest};
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::events::v1::Event;
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use serde_json::json;
 
-use crate::wait::eventually;
 use crate::world::{World, request_spec};
 
 /// Polling would take minutes.

@@ -1,11 +1,11 @@
 //! What ends is followed by the next one while nodes run: certificates and stamp keys.
 
 use confman_operator::admission::Signer;
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::json;
 
-use crate::wait::eventually;
 use crate::world::World;
 
 const RENEW_AT: &str = "confman.io/renew-at";

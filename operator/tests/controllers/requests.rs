@@ -3,11 +3,11 @@
 use confman_api::ids::RequestId;
 use confman_api::internal::{Decision, RequestState};
 use confman_crds::PublishRequest;
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::events::v1::Event;
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, ListParams};
 
-use crate::wait::eventually;
 use crate::world::{World, has};
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,13 +1,13 @@
 //! Operators that stop in the middle, and two at once.
 
 use confman_api::internal::Decision;
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::coordination::v1::Lease;
 use serde_json::json;
 
 use crate::process::Process;
 use crate::proxy::{Manner, Proxy};
 use crate::rights;
-use crate::wait::eventually;
 use crate::world::{Operator, World};
 
 async fn holder(world: &World) -> Option<String> {

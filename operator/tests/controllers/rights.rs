@@ -93,7 +93,7 @@ pub(crate) async fn bind(client: &Client, namespace: &str, from: &str, kind: &st
 
 /// How the operator of `namespace` reaches the API server.
 pub(crate) async fn config(namespace: &str) -> Config {
-    let mut config = crate::kubernetes::config("admin").await;
+    let mut config = confman_operator_testing::kubernetes::config("admin").await;
     config.auth_info.impersonate = Some(format!("system:serviceaccount:{namespace}:{OPERATOR}"));
     config.auth_info.impersonate_groups = Some(vec![
         "system:serviceaccounts".to_owned(),

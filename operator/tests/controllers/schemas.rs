@@ -5,12 +5,12 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::Governance;
 use confman_api::namespace::SchemaBinding;
 use confman_crds::ConfigNamespace;
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::wait::eventually;
 use crate::world::World;
 
 const NUMBERS: &str = r#"{"additionalProperties": {"type": "number"}}"#;

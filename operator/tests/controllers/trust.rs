@@ -2,11 +2,11 @@
 
 use confman_api::internal::Decision;
 use confman_crds::PublishRequest;
+use confman_operator_testing::wait::eventually;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
 use crate::people::Stamper;
-use crate::wait::eventually;
 use crate::world::World;
 
 async fn refusal(world: &World, name: &str) -> String {

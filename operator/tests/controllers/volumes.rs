@@ -1,6 +1,7 @@
 //! Volumes of a cluster that works grow, and never shrink. They outlive it, as its CA does.
 
 use confman_crds::ConfmanCluster;
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Secret};
 use k8s_openapi::api::storage::v1::StorageClass;
@@ -9,7 +10,6 @@ use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
 use crate::day_two::{change, serving, serving_with};
-use crate::wait::eventually;
 use crate::world::{CLUSTER, World};
 
 const CLAIM: &str = "data-demo-0";

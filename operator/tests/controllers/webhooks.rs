@@ -1,13 +1,13 @@
 //! Secrets of webhooks: the nodes get those that their owner meant for the namespace, and no others.
 
 use confman_crds::ConfigNamespace;
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 use crate::rights;
-use crate::wait::eventually;
 use crate::world::World;
 
 fn hook(url: &str, secret: &str) -> Value {

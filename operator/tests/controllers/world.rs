@@ -8,6 +8,8 @@ use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, PublishRequestSpec};
 use confman_operator::args::RunArgs;
 use confman_operator::courier::Couriers;
+use confman_operator_testing::nodes::Nodes;
+use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::{Patch, PatchParams, PostParams};
@@ -17,11 +19,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::kubelet::Kubelet;
-use crate::nodes::Nodes;
 use crate::people::Stamper;
 use crate::reader::KEY;
 use crate::rights;
-use crate::wait::eventually;
 
 pub(crate) const CLUSTER: &str = "demo";
 
@@ -85,8 +85,8 @@ impl World {
 
     /// A Kubernetes namespace that nobody has let the operator in yet.
     pub(crate) async fn closed(count: u8) -> Self {
-        let client = crate::kubernetes::client("admin").await;
-        let namespace = crate::kubernetes::namespace(&client).await;
+        let client = confman_operator_testing::kubernetes::client("admin").await;
+        let namespace = confman_operator_testing::kubernetes::namespace(&client).await;
         rights::install(&client, &namespace).await;
         Self {
             client,
@@ -282,7 +282,7 @@ impl World {
     /// Changes the spec of the namespace `name`, stamped as written by `author`.
     pub(crate) async fn change_namespace(&self, name: &str, author: &str, more: Value) {
         let api = self.api::<ConfigNamespace>();
-        crate::wait::eventually("nobody else writes it", async || {
+        confman_operator_testing::wait::eventually("nobody else writes it", async || {
             let mut object = api.get(name).await.expect("it is there");
             let mut spec = serde_json::to_value(&object.spec).expect("a spec is JSON");
             merge(&mut spec, more.clone());

@@ -1,21 +1,12 @@
 //! Everything together against a real API server: admission, policies, operator and nodes. What people write goes its whole way
 //! while all of it is as installed, and waits while a part is missing or altered.
 
-#[path = "../support/kubernetes.rs"]
-mod kubernetes;
-#[expect(dead_code, reason = "the tests of the controllers need more of it")]
-#[path = "../controllers/nodes.rs"]
-mod nodes;
-#[path = "../admission/service.rs"]
-mod service;
-#[path = "../support/wait.rs"]
-mod wait;
-#[expect(dead_code, reason = "the tests of admission need more of it")]
-#[path = "../admission/world.rs"]
-mod world;
-
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use confman_operator::args::RunArgs;
+use confman_operator_testing::nodes::Nodes;
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::World;
+use confman_operator_testing::{kubernetes, service};
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
 };
@@ -25,10 +16,6 @@ use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
-
-use crate::nodes::Nodes;
-use crate::wait::eventually;
-use crate::world::World;
 
 const OPERATOR: &str = "system:serviceaccount:confman-system:confman-operator";
 

@@ -3,6 +3,10 @@
 use confman_api::digest::Digest;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use confman_operator::args::RunArgs;
+use confman_operator_testing::nodes::Nodes;
+use confman_operator_testing::service::account;
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::World;
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
@@ -10,11 +14,6 @@ use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-
-use crate::nodes::Nodes;
-use crate::service::account;
-use crate::wait::eventually;
-use crate::world::World;
 
 const NAME: &str = "demo";
 /// The API key `ops`, which may look at everything.
@@ -36,7 +35,7 @@ impl Cluster {
         world.bind("confman-governor", &["bob"]).await;
         let nodes = Nodes::new(1);
         let operator = start_operator(&world, &nodes).await;
-        let client = crate::kubernetes::client("admin").await;
+        let client = confman_operator_testing::kubernetes::client("admin").await;
         let keys =
             json!({"metadata": {"name": "api-keys"}, "stringData": {"ops": Digest::of(KEY.as_bytes()).to_string()}});
         let keys: Secret = serde_json::from_value(keys).expect("a Secret");

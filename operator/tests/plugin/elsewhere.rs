@@ -1,9 +1,9 @@
 //! Clusters in other Kubernetes namespaces than the one that somebody works in.
 
+use confman_operator_testing::world::World;
 use serde_json::json;
 
 use crate::people::Terminal;
-use crate::world::World;
 
 /// What `kubectl confman` says when it does not do what it is told.
 fn refusal(terminal: &Terminal, arguments: &str) -> String {

@@ -4,10 +4,10 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
+use confman_operator_testing::service::pki;
 use kube::config::Kubeconfig;
 
 use crate::cluster::KEY;
-use crate::service::pki;
 
 /// Where a command is run.
 pub(crate) struct Terminal {

@@ -2,9 +2,10 @@
 
 use std::process::Output;
 
+use confman_operator_testing::wait::eventually;
+
 use crate::cluster::Cluster;
 use crate::people::Terminal;
-use crate::wait::eventually;
 
 /// Everything that is on the terminal afterwards, and the exit code.
 pub(crate) fn said(output: &Output) -> (String, Option<i32>) {

@@ -19,27 +19,27 @@ use tokio_util::sync::CancellationToken;
 use crate::wait::eventually;
 
 /// Label of Kubernetes namespaces that the webhook does not see here, to try the layers behind it alone.
-pub(crate) const WITHOUT_WEBHOOK: &str = "confman.test/without-webhook";
+pub const WITHOUT_WEBHOOK: &str = "confman.test/without-webhook";
 /// Label of Kubernetes namespaces in which no policy is in force here.
-pub(crate) const WITHOUT_POLICIES: &str = "confman.test/without-policies";
+pub const WITHOUT_POLICIES: &str = "confman.test/without-policies";
 const REPLICAS: usize = 2;
 
 static SERVING: OnceCell<()> = OnceCell::const_new();
 
 /// Waits until everything is installed and admission answers.
-pub(crate) async fn serving() {
+pub async fn serving() {
     SERVING.get_or_init(start).await;
 }
 
 /// How to reach the API server as a ServiceAccount of ours.
-pub(crate) async fn account(name: &str) -> Config {
+pub async fn account(name: &str) -> Config {
     let mut config = crate::kubernetes::config("admin").await;
     config.auth_info.impersonate = Some(format!("system:serviceaccount:confman-system:{name}"));
     config
 }
 
 /// The webhooks that are registered.
-pub(crate) async fn webhooks(client: &Client) -> Vec<MutatingWebhook> {
+pub async fn webhooks(client: &Client) -> Vec<MutatingWebhook> {
     let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
     let found = api.get("confman-admission").await.expect("it is installed");
     found.webhooks.unwrap_or_default()
@@ -52,7 +52,7 @@ async fn start() {
         .iter()
         .map(|(webhook, _)| format!("https://{}/review", webhook.local_addr().expect("it is bound")))
         .collect();
-    let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");
+    let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../manifests/install.yaml");
     let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
     for document in serde_yaml::Deserializer::from_str(&text) {
         let mut object = Value::deserialize(document).expect("a manifest is YAML");
@@ -93,7 +93,8 @@ async fn last_policy_refuses(client: &Client) -> Result<(), String> {
     }
 }
 
-pub(crate) fn listener() -> StdListener {
+/// A listener on a free loopback port.
+pub fn listener() -> StdListener {
     let listener = StdListener::bind("127.0.0.1:0").expect("a port is free");
     listener.set_nonblocking(true).expect("a listener can be made so");
     listener
@@ -131,7 +132,7 @@ async fn apply(client: &Client, object: Value) {
 }
 
 /// One replica, which knows the API server by its certificate.
-pub(crate) async fn replica(
+pub async fn replica(
     client: Client,
     (webhook, observe): (StdListener, StdListener),
     stop: CancellationToken,
@@ -153,8 +154,8 @@ pub(crate) async fn replica(
 }
 
 /// A key or certificate of the Kubernetes that runs.
-pub(crate) fn pki(file: &str) -> PathBuf {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../e2e/kube/cluster");
+pub fn pki(file: &str) -> PathBuf {
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/kube/cluster");
     let name = format!("operator-{}", std::process::id());
     let printed = Command::new(script).args(["kubeconfig", "--name", &name]).output();
     let printed = String::from_utf8(printed.expect("e2e/kube/cluster can be run").stdout).expect("a path");

@@ -14,14 +14,17 @@ use serde_json::{Value, json};
 use crate::service::{WITHOUT_WEBHOOK, account, serving};
 use crate::wait::eventually;
 
-pub(crate) const DIGEST: &str = "sha256:00000000000000000000000000000000000000000000000000000000000000aa";
+/// A well-formed digest that matches nothing.
+pub const DIGEST: &str = "sha256:00000000000000000000000000000000000000000000000000000000000000aa";
 
-pub(crate) struct World {
-    pub(crate) namespace: String,
+/// The Kubernetes namespace of one test.
+pub struct World {
+    /// Its name.
+    pub namespace: String,
 }
 
 /// What the API server said no with.
-pub(crate) fn refusal<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
+pub fn refusal<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
     let error = result.expect_err("it must be refused");
     let kube::Error::Api(status) = &error else {
         return format!("no refusal, but {error:?}");
@@ -30,13 +33,13 @@ pub(crate) fn refusal<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
 }
 
 /// A valid spec.
-pub(crate) fn spec() -> Value {
+pub fn spec() -> Value {
     json!({"namespaceRef": {"name": "payments"}, "key": "api-version", "operation": "Put", "text": "v2"})
 }
 
 impl World {
     /// With cluster and config namespace.
-    pub(crate) async fn new() -> Self {
+    pub async fn new() -> Self {
         let world = Self::empty().await;
         world.create_cluster().await;
         world
@@ -47,7 +50,7 @@ impl World {
     }
 
     /// With people only.
-    pub(crate) async fn empty() -> Self {
+    pub async fn empty() -> Self {
         serving().await;
         let client = crate::kubernetes::client("admin").await;
         let namespace = crate::kubernetes::namespace(&client).await;
@@ -78,19 +81,19 @@ impl World {
     }
 
     /// Where the API server does not call the webhook.
-    pub(crate) async fn without_webhook() -> Self {
+    pub async fn without_webhook() -> Self {
         let world = Self::empty().await;
         world.label(WITHOUT_WEBHOOK, json!("true")).await;
         world
     }
 
     /// From now on the API server calls the webhook here, as everywhere.
-    pub(crate) async fn with_webhook(&self) {
+    pub async fn with_webhook(&self) {
         self.label(WITHOUT_WEBHOOK, Value::Null).await;
     }
 
     /// Labels the Kubernetes namespace.
-    pub(crate) async fn label(&self, name: &str, value: Value) {
+    pub async fn label(&self, name: &str, value: Value) {
         let api = Api::<Namespace>::all(crate::kubernetes::client("admin").await);
         let label = json!({"metadata": {"labels": {name: value}}});
         api.patch(&self.namespace, &PatchParams::default(), &Patch::Merge(&label))
@@ -99,7 +102,7 @@ impl World {
     }
 
     /// Gives `people` a role of the whole Kubernetes here.
-    pub(crate) async fn bind(&self, role: &str, people: &[&str]) {
+    pub async fn bind(&self, role: &str, people: &[&str]) {
         let subjects: Vec<_> = people
             .iter()
             .map(|name| json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "User", "name": name}))
@@ -114,7 +117,7 @@ impl World {
     }
 
     /// Lets somebody write config namespaces and clusters here, status too, but not govern or manage.
-    pub(crate) async fn may_write_namespaces(&self, user: &str) {
+    pub async fn may_write_namespaces(&self, user: &str) {
         let role = json!({"metadata": {"name": "writer"}, "rules": [{"apiGroups": ["confman.io"], "verbs": ["get", "create",
             "update", "patch", "delete"], "resources": ["confignamespaces", "confignamespaces/status", "confmanclusters",
             "confmanclusters/status"]}]});
@@ -137,20 +140,23 @@ impl World {
         self.wait_right(user, "delete", "confignamespaces").await;
     }
 
-    pub(crate) async fn create_cluster(&self) {
+    /// Creates the `ConfmanCluster` named `demo`.
+    pub async fn create_cluster(&self) {
         let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"]});
         self.create("platform", "confmanclusters", "demo", spec)
             .await
             .expect("platform may make clusters");
     }
 
-    pub(crate) fn payments() -> Value {
+    /// The spec of the sample `ConfigNamespace`.
+    pub fn payments() -> Value {
         json!({"clusterRef": {"name": "demo"}, "path": "/teams/payments",
             "roles": {"editor": ["user:ada"], "publisher": ["user:bob", "user:cleo"]},
             "workflow": {"requireApproval": true, "minApprovers": 1}})
     }
 
-    pub(crate) async fn api<K>(&self, user: &str) -> Api<K>
+    /// The API of this namespace, as `user`.
+    pub async fn api<K>(&self, user: &str) -> Api<K>
     where
         K: kube::Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
     {
@@ -158,13 +164,13 @@ impl World {
     }
 
     /// Makes an object as `user`, from the bytes that a person would send.
-    pub(crate) async fn create(&self, user: &str, plural: &str, name: &str, spec: Value) -> kube::Result<Value> {
+    pub async fn create(&self, user: &str, plural: &str, name: &str, spec: Value) -> kube::Result<Value> {
         let text = json!({"metadata": {"name": name}, "spec": spec}).to_string();
         self.post(user, plural, text, "").await
     }
 
     /// Posts the text of an object.
-    pub(crate) async fn post(&self, user: &str, plural: &str, text: String, query: &str) -> kube::Result<Value> {
+    pub async fn post(&self, user: &str, plural: &str, text: String, query: &str) -> kube::Result<Value> {
         let kind = match plural {
             "confmanclusters" => "ConfmanCluster",
             "confignamespaces" => "ConfigNamespace",
@@ -182,20 +188,20 @@ impl World {
     }
 
     /// Makes a request as `user`.
-    pub(crate) async fn ask(&self, user: &str, name: &str) -> PublishRequest {
+    pub async fn ask(&self, user: &str, name: &str) -> PublishRequest {
         let made = self.create(user, "publishrequests", name, spec()).await;
         serde_json::from_value(made.expect("it is admitted")).expect("a request")
     }
 
     /// Makes a request of ada's that the cluster has accepted, as the operator says.
-    pub(crate) async fn accepted(&self, name: &str) -> PublishRequest {
+    pub async fn accepted(&self, name: &str) -> PublishRequest {
         self.ask("ada", name).await;
         self.say(name, json!({"state": "PendingReview", "digest": DIGEST}))
             .await
     }
 
     /// The operator writes status.
-    pub(crate) async fn say(&self, name: &str, status: Value) -> PublishRequest {
+    pub async fn say(&self, name: &str, status: Value) -> PublishRequest {
         let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
         let api = Api::<PublishRequest>::namespaced(client, &self.namespace);
         let patch = Patch::Merge(json!({"status": status}));
@@ -204,14 +210,14 @@ impl World {
     }
 
     /// Changes status as `user`, by JSON patch.
-    pub(crate) async fn patch(&self, user: &str, name: &str, patch: Value) -> kube::Result<PublishRequest> {
+    pub async fn patch(&self, user: &str, name: &str, patch: Value) -> kube::Result<PublishRequest> {
         let api = self.api::<PublishRequest>(user).await;
         let patch: Patch<()> = Patch::Json(serde_json::from_value(patch).expect("a JSON patch"));
         api.patch_status(name, &PatchParams::default(), &patch).await
     }
 
     /// Adds a review as `user`, with `more` over what is usual.
-    pub(crate) async fn review(&self, user: &str, name: &str, more: Value) -> kube::Result<PublishRequest> {
+    pub async fn review(&self, user: &str, name: &str, more: Value) -> kube::Result<PublishRequest> {
         let mut review = json!({"reviewer": user, "decision": "Approve", "reviewedDigest": DIGEST});
         for (field, value) in more.as_object().expect("fields") {
             review[field] = value.clone();
@@ -221,7 +227,7 @@ impl World {
     }
 
     /// The public key that stamps verify with.
-    pub(crate) async fn stamp_key(&self) -> StampKey {
+    pub async fn stamp_key(&self) -> StampKey {
         let client = crate::kubernetes::client("admin").await;
         let api = Api::<ConfigMap>::namespaced(client, "confman-system");
         let map = api.get("confman-stamp-keys").await.expect("admission has published it");

@@ -16,7 +16,7 @@ use crate::wait::eventually;
 static RUNNING: OnceCell<PathBuf> = OnceCell::const_new();
 
 /// How to reach the API server as `user`.
-pub(crate) async fn config(user: &str) -> Config {
+pub async fn config(user: &str) -> Config {
     let path = RUNNING.get_or_init(start).await;
     let kubeconfig = Kubeconfig::read_from(path).expect("the kubeconfig can be read");
     let options = KubeConfigOptions {
@@ -29,12 +29,12 @@ pub(crate) async fn config(user: &str) -> Config {
 }
 
 /// A client as `user`.
-pub(crate) async fn client(user: &str) -> Client {
+pub async fn client(user: &str) -> Client {
     Client::try_from(config(user).await).expect("a client can be built")
 }
 
 /// A new Kubernetes namespace.
-pub(crate) async fn namespace(client: &Client) -> String {
+pub async fn namespace(client: &Client) -> String {
     let unique = uuid::Uuid::new_v4().simple().to_string();
     let name = format!("t-{}", &unique[..8]);
     let namespace = Namespace {
@@ -52,7 +52,7 @@ pub(crate) async fn namespace(client: &Client) -> String {
 }
 
 async fn start() -> PathBuf {
-    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../e2e/kube");
+    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/kube");
     let own_id = std::process::id().to_string();
     let name = format!("operator-{own_id}");
     let call = |what: &str, level: &[&str]| {

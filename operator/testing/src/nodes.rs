@@ -16,7 +16,7 @@ use crate::wait::eventually;
 
 /// Where the nodes of one test are, and those that run. Cheap to clone; they end with the last clone.
 #[derive(Clone)]
-pub(crate) struct Nodes {
+pub struct Nodes {
     inner: Arc<Inner>,
 }
 
@@ -29,7 +29,8 @@ struct Inner {
 }
 
 impl Nodes {
-    pub(crate) fn new(count: u8) -> Self {
+    /// Addresses for `count` nodes; none runs yet.
+    pub fn new(count: u8) -> Self {
         let unique = *uuid::Uuid::new_v4().as_bytes();
         let inner = Inner {
             network: [20 + unique[0] % 200, unique[1]],
@@ -43,7 +44,7 @@ impl Nodes {
     }
 
     /// How many there can be.
-    pub(crate) fn count(&self) -> u8 {
+    pub fn count(&self) -> u8 {
         self.inner.count
     }
 
@@ -53,16 +54,17 @@ impl Nodes {
     }
 
     /// Where clients reach the node `ordinal`.
-    pub(crate) fn http_address(&self, ordinal: u8) -> SocketAddr {
+    pub fn http_address(&self, ordinal: u8) -> SocketAddr {
         (self.ip(ordinal), self.inner.port).into()
     }
 
-    pub(crate) fn http_url(&self, ordinal: u8) -> String {
+    /// The client URL of the node `ordinal`.
+    pub fn http_url(&self, ordinal: u8) -> String {
         format!("http://{}", self.http_address(ordinal))
     }
 
     /// What tells the operator where they are.
-    pub(crate) fn elsewhere(&self, namespace: &str, cluster: &str) -> Elsewhere {
+    pub fn elsewhere(&self, namespace: &str, cluster: &str) -> Elsewhere {
         let port = self.inner.port;
         let node = |ordinal| NodeAddress {
             pod: format!("{cluster}-{ordinal}"),
@@ -76,7 +78,7 @@ impl Nodes {
     }
 
     /// Puts the Secrets that pods of the cluster mount where the nodes look for them, once they are there, like a kubelet.
-    pub(crate) async fn mount_secrets(&self, client: &Client, namespace: &str, cluster: &str) {
+    pub async fn mount_secrets(&self, client: &Client, namespace: &str, cluster: &str) {
         let (sets, secrets) = (
             Api::<StatefulSet>::namespaced(client.clone(), namespace),
             Api::<Secret>::namespaced(client.clone(), namespace),
@@ -106,19 +108,19 @@ impl Nodes {
     }
 
     /// Starts the node `ordinal` of the cluster with this id.
-    pub(crate) fn start(&self, ordinal: u8, cluster_id: &str) {
+    pub fn start(&self, ordinal: u8, cluster_id: &str) {
         let child = self.command(ordinal, cluster_id).arg("run").spawn();
         self.running().insert(ordinal, child.expect("the node can be started"));
     }
 
     /// Runs an init container of the node `ordinal` to its end; whether it did what it should.
-    pub(crate) fn prepare(&self, ordinal: u8, cluster_id: &str, arguments: &[String]) -> bool {
+    pub fn prepare(&self, ordinal: u8, cluster_id: &str, arguments: &[String]) -> bool {
         let ended = self.command(ordinal, cluster_id).args(arguments).status();
         ended.expect("the program can be run").success()
     }
 
     /// Tells a node to stop, and waits until it has.
-    pub(crate) fn stop(&self, ordinal: u8) {
+    pub fn stop(&self, ordinal: u8) {
         let Some(mut child) = self.running().remove(&ordinal) else {
             return;
         };
@@ -128,12 +130,12 @@ impl Nodes {
     }
 
     /// Empties the volume of a node that does not run.
-    pub(crate) fn lose_volume(&self, ordinal: u8) {
+    pub fn lose_volume(&self, ordinal: u8) {
         let _ = std::fs::remove_dir_all(self.path(&format!("data-{ordinal}")));
     }
 
     /// Ends every node and loses its volume.
-    pub(crate) fn begin_anew(&self) {
+    pub fn begin_anew(&self) {
         self.inner.end();
         (0..self.inner.count).for_each(|ordinal| self.lose_volume(ordinal));
     }
@@ -147,12 +149,12 @@ impl Nodes {
     }
 
     /// What node `ordinal` has logged so far.
-    pub(crate) fn log(&self, ordinal: u8) -> String {
+    pub fn log(&self, ordinal: u8) -> String {
         std::fs::read_to_string(self.path(&format!("log-{ordinal}"))).unwrap_or_default()
     }
 
     /// Writes the entries of `secret` into `folder`, as a kubelet does when they change.
-    pub(crate) fn mount(&self, secret: &Secret, folder: &str) {
+    pub fn mount(&self, secret: &Secret, folder: &str) {
         let folder = self.path(folder);
         std::fs::create_dir_all(&folder).expect("the folder can be made");
         for (name, bytes) in secret.data.iter().flatten() {
