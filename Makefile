@@ -23,6 +23,13 @@ NEWEST := $(HOME)/.cache/confman/kube/bin/newest
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
 
+.PHONY: run
+run: ## Start one local node with sample data, without Kubernetes (DATA_DIR=~/.local/share/confman/dev PORT=8080)
+	@e2e/scripts/prepare node
+	@$(STEP) "build the node" cargo build --workspace --locked --bin confman-node
+	@CONFMAN_LOG=$${CONFMAN_LOG:-warn} exec "$(BINARIES)/confman-node" dev --samples --port "$${PORT:-8080}" \
+	--data-dir "$${DATA_DIR:-$${XDG_DATA_HOME:-$$HOME/.local/share}/confman/dev}"
+
 .PHONY: demo
 demo: build ## Show the main job on a real Kubernetes with real pods, and leave it running (CLUSTER=local|kind|current)
 	@$(BINARIES)/demo up

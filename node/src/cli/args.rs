@@ -188,6 +188,9 @@ pub struct DevArgs {
     /// Port on 127.0.0.1; 0 takes any free one.
     #[arg(long, default_value_t = 8080)]
     pub port: u16,
+    /// Add sample namespaces, values and a pending request, unless /payments exists.
+    #[arg(long)]
+    pub samples: bool,
     /// How webhooks are sent; to this machine too.
     #[command(flatten)]
     pub webhooks: WebhookArgs,

@@ -3,6 +3,7 @@
 
 mod kept;
 mod people;
+mod samples;
 
 use std::io::Write as _;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -38,6 +39,12 @@ const KEY_NAME: &str = "dev";
 /// One node elects itself at once; a busy machine may take its time.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Shell commands that write and read with the API key.
+const DIRECT_WRITE: &str = r#"# the root namespace needs no approval, so a program can write directly
+curl -sS -X PUT -H "X-API-Key: $KEY" -H 'Content-Type: application/json' -d '1000' $url/config/rate-limit
+curl -sS -H "X-API-Key: $KEY" $url/config/rate-limit
+curl -sS -H "X-API-Key: $KEY" -H 'Accept: text/plain' $url/config/rate-limit
+curl -sS -H "X-API-Key: $KEY" $url/audit"#;
 /// The main job by two people, as commands for a shell that knows `url`, `ADA` and `BOB`.
 const PEOPLE: &str = include_str!("dev/people.txt").trim_ascii_end();
 
@@ -46,16 +53,27 @@ pub fn run(args: DevArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.log.log_format)?;
     let temporary = tempfile::tempdir().context("no temporary folder")?;
     let folder = args.data_dir.unwrap_or_else(|| temporary.path().to_owned());
-    crate::cli::run::block_on(serve(&folder, args.port, args.webhooks.options(true)))
+    crate::cli::run::block_on(serve(&folder, args.port, args.samples, args.webhooks.options(true)))
 }
 
-async fn serve(folder: &Path, port: u16, webhooks: webhooks::Options) -> anyhow::Result<()> {
+async fn serve(folder: &Path, port: u16, with_samples: bool, webhooks: webhooks::Options) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let exporter = spans::start("dev").context("spans cannot be exported")?;
-    let key = api_keys::generate("dev").context("no randomness")?;
+    let key = kept(folder, "api-key", || {
+        Ok(api_keys::generate("dev").context("no randomness")?.into_bytes())
+    })?;
+    let key = String::from_utf8(key).context("the file api-key is damaged")?;
     let node = start(folder, port, &key, webhooks).await?;
-    if let Err(error) = print_welcome(&node, folder, &key, &People::of(folder)?) {
+    let people = People::of(folder)?;
+    let samples = if with_samples {
+        let url = format!("http://{}", node.addresses().http);
+        let prepared = samples::prepare(&url, &people).await;
+        Some(prepared.context("cannot add the sample data")?)
+    } else {
+        None
+    };
+    if let Err(error) = print_welcome(&node, folder, &key, &people, samples.as_deref()) {
         // `dev | head -1` closes the pipe; the node serves all the same.
         tracing::warn!(%error, "the welcome cannot be written");
     }
@@ -164,7 +182,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, people: &People) -> anyho
     answered.verdict.map(drop).map_err(anyhow::Error::from)
 }
 
-fn print_welcome(node: &Node, folder: &Path, key: &str, people: &People) -> std::io::Result<()> {
+fn print_welcome(node: &Node, folder: &Path, key: &str, people: &People, samples: Option<&str>) -> std::io::Result<()> {
     let url = format!("http://{}", node.addresses().http);
     let mut out = std::io::stdout().lock();
     writeln!(
@@ -172,13 +190,8 @@ fn print_welcome(node: &Node, folder: &Path, key: &str, people: &People) -> std:
         "Confman is ready at {url}; data in {}\n\
          API key with every right: {key}\n\
          Metrics at http://{}/metrics\n\n\
-         A program writes at once, where nobody has to approve:\n\
-         export url={url}/api/v1 KEY={key}\n\
-         curl -sS -X PUT -H \"X-API-Key: $KEY\" -H 'Content-Type: application/json' -d '1000' $url/config/rate-limit\n\
-         curl -sS -H \"X-API-Key: $KEY\" $url/config/rate-limit\n\
-         curl -sS -H \"X-API-Key: $KEY\" -H 'Accept: text/plain' $url/config/rate-limit\n\
-         curl -sS -H \"X-API-Key: $KEY\" $url/audit\n\n\
-         Two people do it under four eyes; their tokens last {TOKEN_HOURS} hours:",
+         Paste this into a second terminal. Ada and Bob are admins; their tokens expire in {TOKEN_HOURS} hours.\n\n\
+         export url={url}/api/v1 KEY={key}",
         folder.display(),
         node.addresses().metrics,
     )?;
@@ -186,6 +199,10 @@ fn print_welcome(node: &Node, folder: &Path, key: &str, people: &People) -> std:
         let variable = name.to_uppercase();
         writeln!(out, "export {variable}='Authorization: Bearer {}'", people.token(name))?;
     }
-    writeln!(out, "{PEOPLE}\n\nCtrl-C stops it.")?;
+    match samples {
+        Some(commands) => writeln!(out, "{commands}")?,
+        None => writeln!(out, "{DIRECT_WRITE}\n{PEOPLE}")?,
+    }
+    writeln!(out, "\nCtrl-C stops it.")?;
     out.flush()
 }

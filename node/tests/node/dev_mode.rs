@@ -18,6 +18,8 @@ pub(crate) struct Welcome {
     /// What Ada and Bob send as `Authorization`.
     pub(crate) ada: String,
     pub(crate) bob: String,
+    /// The shell commands to paste.
+    commands: String,
 }
 
 impl Welcome {
@@ -34,16 +36,23 @@ pub(crate) fn read_welcome(process: &mut Process) -> Welcome {
     let first = lines.next().expect("a first line");
     let key = lines.next().expect("a second line");
     let (head, folder) = first.split_once("; data in ").expect("the folder is named");
-    let mut authorization = |variable: &str| {
+    let mut commands = Vec::new();
+    let mut lines = lines.skip_while(|line| !line.starts_with("export "));
+    while commands.last().is_none_or(|line| line != "Ctrl-C stops it.") {
+        commands.push(lines.next().expect("the end of the welcome"));
+    }
+    commands.pop();
+    let authorization = |variable: &str| {
         let begin = format!("export {variable}='Authorization: ");
-        let line = lines.find(|line| line.starts_with(&begin)).expect("the token is named");
+        let line = commands.iter().find(|line| line.starts_with(&begin));
+        let line = line.expect("the token is named");
         line[begin.len()..].trim_end_matches('\'').to_owned()
     };
     let (ada, bob) = (authorization("ADA"), authorization("BOB"));
-    assert!(lines.any(|line| line == "Ctrl-C stops it."), "the end of the welcome");
     Welcome {
         ada,
         bob,
+        commands: commands.join("\n"),
         url: head.rsplit(' ').next().expect("the URL is named").to_owned(),
         key: key.rsplit(' ').next().expect("the key is named").to_owned(),
         folder: PathBuf::from(folder),
@@ -151,6 +160,44 @@ async fn dev_mode_keeps_a_folder_that_it_was_given() {
         assert_eq!(known.json()["principal"], "user:dev/ada", "{}", known.text);
         process.stop("-TERM").await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_printed_commands_approve_the_sample_request_and_a_restart_keeps_the_result() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let start = || {
+        let mut command = Command::new(PROGRAM);
+        command.args(["dev", "--samples", "--port", "0", "--data-dir"]);
+        command.arg(folder.path().join("data")).stdout(Stdio::piped());
+        let mut process = Process::start(command, &folder.path().join("log"));
+        let welcome = read_welcome(&mut process);
+        (process, welcome)
+    };
+    let paste = |welcome: &Welcome| {
+        let output = Command::new("bash").args(["-euc", &welcome.commands]).output();
+        let output = output.expect("bash runs");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).expect("text")
+    };
+
+    let (mut process, first) = start();
+    let before = first.get(&first.bob, "/config/payments/rate-limit").await;
+    assert_eq!(before.json()["value"], 100);
+    process.kill();
+
+    let (mut process, welcome) = start();
+    assert_eq!(welcome.key, first.key, "an exported key survives a restart");
+    let printed = paste(&welcome);
+    assert!(!printed.contains("/problems/"), "{printed}");
+    assert!(printed.contains("Black Friday"), "{printed}");
+    assert!(printed.ends_with("currency=EUR\nrate_limit=1000\n"), "{printed}");
+    process.stop("-INT").await;
+
+    let (_process, welcome) = start();
+    assert!(!welcome.commands.contains("approve"), "{}", welcome.commands);
+    assert!(paste(&welcome).ends_with("rate_limit=1000\n"));
+    let requests = welcome.get(&welcome.bob, "/publish-requests").await;
+    assert_eq!(requests.of_items("state"), ["Published"; 4]);
 }
 
 #[test]

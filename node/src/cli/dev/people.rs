@@ -43,7 +43,7 @@ impl People {
     }
 
     /// What makes the cluster trust their tokens.
-    pub(super) fn identity(&self) -> Identity {
+    pub fn identity(&self) -> Identity {
         let public = URL_SAFE_NO_PAD.encode(self.key.public_key());
         let keys = json!({"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": KEY_ID, "alg": "EdDSA", "x": public}]});
         Identity {
@@ -63,7 +63,7 @@ impl People {
     }
 
     /// As roles name them.
-    pub(super) fn principals() -> impl Iterator<Item = Principal> {
+    pub fn principals() -> impl Iterator<Item = Principal> {
         NAMES.into_iter().map(|name| Principal {
             kind: PrincipalKind::User,
             realm: REALM.to_owned(),
