@@ -113,8 +113,13 @@ impl Cluster {
 
     /// Everything but the processes.
     pub(crate) fn prepare(settings: Settings) -> Self {
+        Self::prepare_with_id(settings, &uuid::Uuid::new_v4().to_string())
+    }
+
+    /// The same, for a cluster whose volumes exist already.
+    pub(crate) fn prepare_with_id(settings: Settings, id: &str) -> Self {
         let unique = *uuid::Uuid::new_v4().as_bytes();
-        let id = ClusterId::parse(&uuid::Uuid::from_bytes(unique).to_string()).expect("a UUID is an id");
+        let id = ClusterId::parse(id).expect("a UUID is an id");
         let key = || generate("test").expect("randomness is there");
         let cluster = Self {
             stamper: Stamper::new(&id),

@@ -32,6 +32,7 @@ mod process;
 mod projection;
 mod reading;
 mod recovery;
+mod released;
 mod renewal;
 mod room;
 mod routes;

@@ -20,7 +20,7 @@ pub(crate) async fn metric(cluster: &Cluster, index: u8, name: &str) -> Result<u
     value.parse().map_err(|error| format!("{name} {value}: {error}"))
 }
 
-async fn scrape(cluster: &Cluster, index: u8) -> Result<Answer, String> {
+pub(crate) async fn scrape(cluster: &Cluster, index: u8) -> Result<Answer, String> {
     get(&format!("http://{}/metrics", cluster.metrics_address(index)), None).await
 }
 

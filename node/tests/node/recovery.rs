@@ -23,7 +23,7 @@ fn url(cluster: &Cluster, node: u8, path: &str) -> String {
     format!("http://{}/api/v1{path}", cluster.http_address(node))
 }
 
-async fn call(cluster: &Cluster, method: Method, path: &str, body: Option<&Value>) -> Answer {
+pub(crate) async fn call(cluster: &Cluster, method: Method, path: &str, body: Option<&Value>) -> Answer {
     let mut call = Call::new(method, url(cluster, 0, path), Some(&cluster.reader_key));
     if let Some(body) = body {
         call = call.body("application/json", body.to_string());
@@ -106,7 +106,7 @@ async fn grow(cluster: &mut Cluster) {
     cluster.wait_ready(1).await;
 }
 
-async fn assert_chain(cluster: &Cluster) {
+pub(crate) async fn assert_chain(cluster: &Cluster) {
     let verified = call(cluster, Method::GET, "/audit:verify", None).await;
     assert_eq!(
         (verified.status, verified.json()["ok"].clone()),

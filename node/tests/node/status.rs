@@ -18,13 +18,16 @@ async fn administered() -> (Cluster, Client) {
 
 /// A cluster whose reader is an admin of `/`.
 pub(crate) async fn running(settings: Settings) -> Cluster {
-    let nodes = settings.nodes;
-    let cluster = Cluster::start(settings);
+    initialised(Cluster::start(settings)).await
+}
+
+/// Bootstraps nodes that run, with the reader as an admin of `/`.
+pub(crate) async fn initialised(cluster: Cluster) -> Cluster {
     let mut body = cluster.initialise();
     body.root_admins.push(Principal::api_key("reader"));
     let courier = cluster.courier(0);
     eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await;
-    for node in 0..nodes {
+    for node in cluster.running_nodes() {
         cluster.wait_ready(node).await;
     }
     cluster

@@ -1,5 +1,5 @@
-//! Nodes of this version of the program and of the next one in one cluster: forward, back, forward again, and then no way
-//! back. The next version writes values by a command that this one does not know.
+//! Rolling upgrades and rollbacks under load: from release 0.1.0 to this build, and from this build to a stand-in for the next
+//! cluster version, which writes values by a command that this one does not know.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,8 @@ use crate::cluster::{Cluster, Settings};
 use crate::membership::{Writer, assert_reads, post, status};
 use crate::metrics::metric;
 use crate::process::PROGRAM;
-use crate::status::running;
+use crate::released::released_node;
+use crate::status::{initialised, running};
 use crate::wait::eventually;
 
 /// Where the program of the next version is.
@@ -17,6 +18,7 @@ const NEXT: &str = "CONFMAN_NEXT_PROGRAM";
 const WINDOW: &str = "CONFMAN_ROLLBACK_WINDOW_SECONDS";
 /// How often a node has applied the command that only the next version knows.
 const NEW_COMMANDS: &str = "confman_apply_duration_seconds_count{command=\"next-put-entry\"}";
+const COMPARISONS: &str = "confman_apply_duration_seconds_count{command=\"compare-replicas\"}";
 
 /// Stops one node after the other and starts it as `program`.
 async fn roll(cluster: &mut Cluster, program: &Path, rollback_window: &str) {
@@ -49,6 +51,56 @@ async fn refusal(cluster: &mut Cluster, node: u8, from: usize) -> String {
     let ended = cluster.process(node).end().await;
     assert!(!ended.success());
     cluster.log(node).split_off(from)
+}
+
+/// Waits until every node has applied three more replica comparisons: one starts a hash, one ends it, one confirms it.
+async fn expect_replicas_to_agree(cluster: &Cluster) {
+    for node in 0..3 {
+        let before = metric(cluster, node, COMPARISONS).await.unwrap_or(0);
+        eventually("replicas are compared", async || {
+            let count = metric(cluster, node, COMPARISONS).await?;
+            (count >= before + 3).then_some(()).ok_or(format!("{count} times"))
+        })
+        .await;
+        let log = cluster.log(node);
+        assert!(
+            !log.contains("replicas differ") && !log.contains("another state"),
+            "{log}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binary, which `make upgrades` builds"]
+async fn the_release_is_upgraded_and_rolled_back_under_load_without_a_divergence_alarm() {
+    let released = released_node();
+    let settings = Settings::nodes(3).direct_writes().early_snapshots();
+    let mut cluster = Cluster::prepare(settings);
+    cluster.run_from_now_on(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
+    (0..3).for_each(|node| cluster.start_node(node));
+    let mut cluster = initialised(cluster).await;
+    let writer = Writer::start(&cluster);
+
+    let this = (Path::new(PROGRAM), env!("CARGO_PKG_VERSION"));
+    for (program, version) in [this, (released.as_path(), "0.1.0")] {
+        cluster.run_from_now_on(program, WINDOW, "3600");
+        for node in 0..3 {
+            assert!(cluster.process(node).stop("-TERM").await.success(), "node {node} stops");
+            // The first node joins empty, from a snapshot that the other version wrote.
+            if node == 0 {
+                std::fs::remove_dir_all(cluster.data_folder(node)).expect("the folder was there");
+            }
+            cluster.start_node(node);
+            cluster.wait_ready(node).await;
+            assert_eq!(cluster.status(node).await.expect("a status").version, version);
+            expect_replicas_to_agree(&cluster).await;
+        }
+    }
+    let written = writer.stop().await;
+    assert!(written > 50, "only {written} writes");
+    for node in 0..3 {
+        assert_reads(&cluster, node, written).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

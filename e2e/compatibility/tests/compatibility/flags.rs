@@ -1,0 +1,76 @@
+//! Commands, flags, environment variables and defaults, as each binary's `--help` lists them.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::Context as _;
+
+use crate::RECORDED;
+
+const BINARIES: [&str; 3] = ["confman-node", "confman-operator", "kubectl-confman"];
+
+/// One line for each fact about the binaries in `directory`.
+fn facts(directory: &Path) -> anyhow::Result<BTreeSet<String>> {
+    let mut facts = BTreeSet::new();
+    let mut commands = Vec::from(BINARIES.map(str::to_owned));
+    while let Some(command) = commands.pop() {
+        let words: Vec<_> = command.split(' ').collect();
+        let mut process = Command::new(directory.join(words[0]));
+        let output = process.args(&words[1..]).arg("-h").env_clear().output();
+        let output = output.with_context(|| format!("run {command} -h; `make build` builds it"))?;
+        anyhow::ensure!(output.status.success(), "{command} -h: {output:?}");
+        let (mut section, mut subject) = ("", command.clone());
+        for line in std::str::from_utf8(&output.stdout)?.lines() {
+            let text = line.trim_start();
+            let indent = line.len() - text.len();
+            let first = text.split(' ').next().unwrap_or_default();
+            if indent == 0 {
+                section = text;
+            } else if section == "Commands:" && indent == 2 && first != "help" {
+                commands.push(format!("{command} {first}"));
+            } else if section != "Commands:" {
+                // Deeper lines continue the description of the flag above them.
+                if indent <= 6 {
+                    subject = format!("{command} {}", first.trim_end_matches(','));
+                    let names = text.split(' ').take_while(|word| word.starts_with('-'));
+                    facts.extend(names.map(|name| format!("{command} {}", name.trim_end_matches(','))));
+                }
+                facts.extend(attributes(text).map(|attribute| format!("{subject} {attribute}")));
+            }
+        }
+        facts.insert(command);
+    }
+    Ok(facts)
+}
+
+/// The `[env: …]`, `[default: …]` and `[possible values: …]` of one line, with one item for each value.
+fn attributes(line: &str) -> impl Iterator<Item = String> {
+    let pairs = line.split('[').skip(1);
+    let pairs = pairs.filter_map(|rest| rest.split_once(']')?.0.split_once(": "));
+    pairs.flat_map(|(name, values)| values.split(", ").map(move |value| format!("{name}: {value}")))
+}
+
+#[test]
+fn every_released_flag_is_still_offered() -> anyhow::Result<()> {
+    let test = std::env::current_exe()?;
+    let offered = facts(test.ancestors().nth(2).context("tests are in target/debug/deps")?)?;
+    let released = std::fs::read_to_string(format!("{RECORDED}/flags.txt"))?;
+    assert!(released.contains("confman-node run --data-dir env: CONFMAN_DATA_DIR=\n"));
+    let missing: Vec<_> = released.lines().filter(|fact| !offered.contains(*fact)).collect();
+    assert_eq!(missing, [""; 0]);
+    Ok(())
+}
+
+#[test]
+#[ignore = "replaces the recording; needs the released binaries"]
+fn record_the_released_flags() -> anyhow::Result<()> {
+    let directory = std::env::var_os("CONFMAN_RELEASED").context("CONFMAN_RELEASED is not set")?;
+    // A random default differs between two runs, and is no promise.
+    let (first, second) = (facts(Path::new(&directory))?, facts(Path::new(&directory))?);
+    let facts = Vec::from_iter(&first & &second);
+    Ok(std::fs::write(
+        format!("{RECORDED}/flags.txt"),
+        facts.join("\n") + "\n",
+    )?)
+}

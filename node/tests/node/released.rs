@@ -1,0 +1,172 @@
+//! This build opens the volumes, the backup and the audit export that release 0.1.0 wrote, and answers as that release did.
+
+mod record;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use confman_node::dev::People;
+use reqwest::Method;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::cluster::{Cluster, Settings};
+use crate::http::{Answer, Call};
+use crate::metrics::scrape;
+use crate::process::PROGRAM;
+use crate::recovery::{assert_chain, call, confman_node, folder_url, new_cluster, start, text};
+
+/// Written by [`record`]; see the README beside it.
+const ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata/0.1.0/data.tar.gz");
+const CLUSTER_ID: &str = "00000000-0000-4000-8000-000000075f58";
+
+/// The node of release 0.1.0, as `e2e/scripts/released` builds it.
+pub(crate) fn released_node() -> PathBuf {
+    let directory = std::env::var_os("CONFMAN_RELEASED").expect("CONFMAN_RELEASED is set");
+    Path::new(&directory).join("confman-node")
+}
+
+fn run(command: &mut Command) {
+    let output = command.output().expect("the command starts");
+    assert!(output.status.success(), "{command:?}: {}", text(&output));
+}
+
+/// The write whose idempotency key is in the recording.
+async fn idempotent_write(cluster: &Cluster) -> Answer {
+    let url = format!("http://{}/api/v1/config/open/once", cluster.http_address(0));
+    let call = Call::new(Method::PUT, url, Some(&cluster.reader_key)).header("idempotency-key", "recorded-once");
+    call.body("application/json", "1").send().await.expect("an answer")
+}
+
+async fn post_as(cluster: &Cluster, token: &str, path: &str, body: &Value) -> Value {
+    let call = Call::new(
+        Method::POST,
+        format!("http://{}/api/v1{path}", cluster.http_address(0)),
+        None,
+    );
+    let call = call.header("authorization", format!("Bearer {token}"));
+    let answer = call.body("application/json", body.to_string()).send().await;
+    let answer = answer.expect("an answer");
+    assert!(answer.status < 300, "{path}: {}", answer.text);
+    answer.json()
+}
+
+struct Recording(TempDir);
+
+impl Recording {
+    fn unpack() -> Self {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        run(Command::new("tar").args(["-xzf", ARCHIVE, "-C"]).arg(directory.path()));
+        Self(directory)
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn read(&self, name: &str) -> String {
+        std::fs::read_to_string(self.path(name)).expect("the file was recorded")
+    }
+
+    /// What the release answered, by path.
+    fn responses(&self) -> BTreeMap<String, Value> {
+        serde_json::from_str(&self.read("responses.json")).expect("JSON")
+    }
+
+    async fn open(&self, volume: &str) -> Cluster {
+        let mut cluster = Cluster::prepare_with_id(Settings::nodes(1), CLUSTER_ID);
+        std::fs::rename(self.path(volume), cluster.data_folder(0)).expect("the volume was recorded");
+        start(&mut cluster).await;
+        cluster
+    }
+
+    async fn assert_responses(&self, cluster: &Cluster, applies: impl Fn(&str) -> bool) {
+        // Waits until the log has been replayed.
+        call(cluster, Method::GET, "/config?consistency=linearizable", None).await;
+        let responses = self.responses();
+        assert!(responses.len() > 50, "{} responses", responses.len());
+        for (path, recorded) in responses.iter().filter(|(path, _)| applies(path)) {
+            let answer = call(cluster, Method::GET, path, None).await;
+            assert_contains(&answer.json(), recorded, path);
+        }
+        assert_chain(cluster).await;
+        let url = format!("http://{}/api/v1/config/open/text", cluster.http_address(0));
+        let read = crate::http::get(&url, Some(&self.read("issued-key"))).await;
+        assert_eq!(read.expect("an answer").status, 200, "an issued API key still works");
+    }
+}
+
+/// Responses may gain fields, and nothing else.
+fn assert_contains(found: &Value, recorded: &Value, at: &str) {
+    match (found, recorded) {
+        (Value::Object(found), Value::Object(recorded)) => {
+            for (name, value) in recorded {
+                assert!(found.contains_key(name), "{at}: {name} is missing from {found:?}");
+                assert_contains(&found[name], value, &format!("{at} .{name}"));
+            }
+        }
+        (Value::Array(found), Value::Array(recorded)) if found.len() == recorded.len() => {
+            for (index, (found, recorded)) in found.iter().zip(recorded).enumerate() {
+                assert_contains(found, recorded, &format!("{at}[{index}]"));
+            }
+        }
+        _ => assert_eq!(found, recorded, "{at}"),
+    }
+}
+
+/// Checks a volume, then finishes the request that the release left open.
+async fn assert_volume_opens(volume: &str) {
+    let recording = Recording::unpack();
+    let cluster = recording.open(volume).await;
+    recording.assert_responses(&cluster, |_| true).await;
+    let webhooks = call(&cluster, Method::GET, "/namespaces/open:webhooks", None).await;
+    let target = &webhooks.json()["status"][0];
+    let deliveries = ["pending", "dead"].map(|state| target[state].as_u64().expect("a count"));
+    assert_eq!(deliveries.iter().sum::<u64>(), 1, "{target}");
+
+    let path = format!("/publish-requests/{}", recording.read("open-request"));
+    let digest = &recording.responses()[&path]["digest"];
+    let bob = People::of(recording.0.path()).expect("the key").token("bob");
+    let approved = post_as(&cluster, &bob, &format!("{path}/approve"), &json!({"digest": digest})).await;
+    assert_eq!(approved["state"], "Published");
+    let secret = call(&cluster, Method::GET, "/config/vault/password", None).await.json();
+    assert_eq!((&secret["value"], &secret["version"]), (&json!("second"), &json!(2)));
+    assert_chain(&cluster).await;
+
+    let metrics = scrape(&cluster, 0).await.expect("metrics").text;
+    for declaration in recording.read("metrics.txt").lines() {
+        assert!(metrics.lines().any(|line| line == declaration), "{declaration}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_state_of_a_released_volume_is_read_unchanged() {
+    assert_volume_opens("stopped").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_log_of_a_released_volume_replays_to_the_same_state() {
+    assert_volume_opens("killed").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_released_backup_is_restored() {
+    let recording = Recording::unpack();
+    let mut cluster = new_cluster();
+    let place = folder_url(&recording.path("backups"));
+    let restored = confman_node(&cluster, &["restore", "--backup-url", &place], &[]);
+    assert!(restored.status.success(), "{}", text(&restored));
+    start(&mut cluster).await;
+    // A restore withdraws open requests, and audits that.
+    let is_kept = |path: &str| !path.starts_with("/publish-requests") && !path.starts_with("/audit");
+    recording.assert_responses(&cluster, is_kept).await;
+}
+
+#[test]
+fn a_released_audit_export_verifies() {
+    let recording = Recording::unpack();
+    run(Command::new(PROGRAM)
+        .args(["audit", "verify"])
+        .arg(recording.path("audit.jsonl")));
+}

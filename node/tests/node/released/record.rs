@@ -1,0 +1,255 @@
+//! Has the released node write every kind of record, and packs what it stored and answered.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::process::Command;
+
+use confman_core::access::Role;
+use confman_core::principal::Principal;
+use confman_core::publish_request::Decision;
+use confman_node::dev::People;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::{ARCHIVE, CLUSTER_ID, idempotent_write, post_as, released_node, run};
+use crate::cluster::{Cluster, Settings};
+use crate::http::Call;
+use crate::metrics::scrape;
+use crate::recovery::{back_up, call, folder_url, start};
+use crate::wait::eventually;
+use crate::workflow::{APPS, publish, request_of};
+
+async fn send(cluster: &Cluster, method: Method, path: &str, body: Option<Value>) -> Value {
+    let answer = call(cluster, method, path, body.as_ref()).await;
+    assert!(answer.status < 300, "{path}: {}", answer.text);
+    serde_json::from_str(&answer.text).unwrap_or_default()
+}
+
+async fn create(cluster: &Cluster, path: &str, settings: Value) {
+    let body = json!({"path": path, "settings": settings});
+    send(cluster, Method::POST, "/namespaces", Some(body)).await;
+}
+
+/// Values of every type, with history, metadata, a draft, a deletion, an override and a failing webhook.
+async fn write_values(cluster: &Cluster) {
+    let webhook = json!({"name": "hook", "url": format!("https://{}/in", cluster.ip(0)), "secret": "absent"});
+    let governance = json!({"owner": "payments", "roles": {"viewer": ["key:issued"]},
+        "historyRetention": {"versions": 5, "days": 30}});
+    let mut settings = json!({"description": "No review", "labels": {"tier": "1"}, "governance": governance});
+    create(cluster, "/open", settings.clone()).await;
+    create(cluster, "/open/child", json!({"governance": {}})).await;
+    for (key, value) in [
+        ("text", json!("grüße\n")),
+        ("number", json!(1)),
+        ("number", json!(2.5)),
+        ("boolean", json!(true)),
+        ("null", Value::Null),
+        ("object", json!({"list": [1, "two"], "large": "x".repeat(8192)})),
+        ("deleted", json!(0)),
+        ("child/text", json!("override")),
+    ] {
+        send(cluster, Method::PUT, &format!("/config/open/{key}"), Some(value)).await;
+    }
+    for (key, media_type, bytes) in [
+        ("binary", "application/octet-stream", &b"\x00\xff\x01"[..]),
+        (
+            "reference?type=secret-ref",
+            "text/plain",
+            b"vault://payments/stripe#key",
+        ),
+    ] {
+        let url = format!("http://{}/api/v1/config/open/{key}", cluster.http_address(0));
+        let call = Call::new(Method::PUT, url, Some(&cluster.reader_key)).body(media_type, bytes);
+        assert_eq!(call.send().await.expect("an answer").status, 200);
+    }
+    send(cluster, Method::DELETE, "/config/open/deleted", None).await;
+    let rollback = json!({"toVersion": 1});
+    send(cluster, Method::POST, "/rollback/open/number", Some(rollback)).await;
+    let meta = json!({"description": "A number", "tags": ["sample"], "final": true, "pins": [1]});
+    send(cluster, Method::PATCH, "/config/open/number:meta", Some(meta)).await;
+    send(cluster, Method::PUT, "/drafts/open/text", Some(json!("draft"))).await;
+
+    settings["webhooks"] = json!([webhook]);
+    send(cluster, Method::PUT, "/namespaces/open", Some(settings)).await;
+    assert_eq!(idempotent_write(cluster).await.status, 200);
+    eventually("the delivery has failed once", async || {
+        let status = send(cluster, Method::GET, "/namespaces/open:webhooks", None).await;
+        (status["status"][0]["state"] == "failing").then_some(()).ok_or(status)
+    })
+    .await;
+}
+
+/// Requests that came from Kubernetes objects: published, superseded, rejected and pending.
+async fn write_stamped_requests(cluster: &Cluster) {
+    let courier = cluster.courier(0);
+    let roles = [(Role::Editor, "user:ada"), (Role::Publisher, "user:bob")];
+    let workflow = Some(confman_core::namespace::Workflow::REVIEWED);
+    let declaration = cluster.stamper.declare(APPS, "/apps", &roles, workflow);
+    courier.declare_namespace(&declaration).await.expect("root declares");
+    let submit = async |id: &str, key: &str| {
+        let submitted = courier.submit(&cluster.stamper.submit(id, "ada", APPS, key, "1")).await;
+        request_of(submitted.expect("ada submits").outcome)
+    };
+    submit("superseded", "colour").await;
+    publish(cluster, &courier, "published", "colour", "\"blue\"").await;
+    let rejected = submit("rejected", "size").await;
+    let review = cluster.stamper.review(&rejected, "bob", Decision::Reject);
+    courier.review(&review).await.expect("bob rejects");
+    submit("pending", "weight").await;
+}
+
+/// Requests over HTTP under a stored schema: encrypted, sensitive, withdrawn, approved, and one about governance.
+/// Returns the id of the pending one for the encrypted value.
+async fn write_http_requests(cluster: &Cluster, people: &People) -> String {
+    let schema =
+        json!({"properties": {"password": {"x-confman-encrypted": true}, "pin": {"x-confman-sensitive": true}}});
+    send(cluster, Method::PUT, "/schemas/open", Some(schema)).await;
+    let governance = json!({"workflow": {}, "schema": {"stored": {"path": "/open", "revision": 1}}});
+    create(cluster, "/vault", json!({"governance": governance})).await;
+    create(
+        cluster,
+        "/manual",
+        json!({"governance": {"workflow": {"publish": "manual"}}}),
+    )
+    .await;
+
+    let (ada, bob) = (people.token("ada"), people.token("bob"));
+    let submit = async |namespace: &str, key: &str, value: &str| {
+        let body = json!({"namespace": namespace, "key": key, "value": value, "reason": "recorded"});
+        post_as(cluster, &ada, "/publish-requests", &body).await
+    };
+    for (namespace, key, value, token, action) in [
+        ("/vault", "password", "first", &bob, "approve"),
+        ("/vault", "pin", "1234", &bob, "approve"),
+        ("/vault", "pin", "5678", &ada, "withdraw"),
+        ("/manual", "waiting", "approved", &bob, "approve"),
+    ] {
+        let request = submit(namespace, key, value).await;
+        let path = format!("/publish-requests/{}/{action}", request["id"].as_str().expect("an id"));
+        post_as(
+            cluster,
+            token,
+            &path,
+            &json!({"digest": request["digest"], "comment": "ok"}),
+        )
+        .await;
+    }
+    let loosened = json!({"workflow": {"requireApproval": false}});
+    let pending = call(cluster, Method::PUT, "/namespaces/manual:workflow", Some(&loosened)).await;
+    assert_eq!(pending.status, 202, "{}", pending.text);
+    let open = submit("/vault", "password", "second").await;
+    open["id"].as_str().expect("an id").to_owned()
+}
+
+/// Returns the text of a key that works; another is revoked.
+async fn issue_keys(cluster: &Cluster) -> String {
+    let issue = async |name: &str| {
+        let body = json!({"name": name, "environment": "test"});
+        send(cluster, Method::POST, "/keys", Some(body)).await
+    };
+    issue("revoked").await;
+    send(cluster, Method::DELETE, "/keys/revoked", None).await;
+    issue("issued").await["key"].as_str().expect("a key").to_owned()
+}
+
+async fn read_everything(cluster: &Cluster) -> BTreeMap<String, Value> {
+    let listed = async |path: &str, member: &str| {
+        let items = call(cluster, Method::GET, path, None).await.of_items(member);
+        let names = items.iter().map(|name| name.as_str().expect("a name").to_owned());
+        names.collect::<Vec<_>>()
+    };
+    let mut paths = Vec::from(
+        [
+            "/admin/identity",
+            "/admin/stamp-keys",
+            "/audit?limit=500",
+            "/audit/apps",
+            "/drafts/open/text",
+            "/history/open/deleted",
+            "/keys",
+            "/publish-requests",
+            "/publish-requests?state=PendingReview&namespace=/apps",
+            "/schemas/open",
+        ]
+        .map(str::to_owned),
+    );
+    for id in listed("/publish-requests", "id").await {
+        paths.push(format!("/publish-requests/{id}"));
+    }
+    for namespace in ["/apps", "/manual", "/open", "/open/child", "/vault"] {
+        paths.extend([format!("/namespaces{namespace}"), format!("/effective{namespace}")]);
+        for key in listed(&format!("/config{namespace}"), "key").await {
+            let key = format!("{namespace}/{key}");
+            paths.extend([
+                format!("/config{key}"),
+                format!("/config{key}:meta"),
+                format!("/history{key}"),
+            ]);
+        }
+    }
+    let mut responses = BTreeMap::new();
+    for path in paths {
+        let response = send(cluster, Method::GET, &path, None).await;
+        responses.insert(path, response);
+    }
+    responses
+}
+
+fn copy(from: &Path, to: &Path) {
+    run(Command::new("cp").arg("-R").args([from, to]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "replaces the recording; needs the released binary"]
+async fn record_the_released_data() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let out = directory.path();
+    let write = |name: &str, text: &str| std::fs::write(out.join(name), text).expect("the file can be written");
+    let people = People::of(out).expect("a key");
+    let secrets = tempfile::tempdir().expect("a temporary directory");
+    let settings = Settings::nodes(1).direct_writes();
+    let settings = settings.with_variable("CONFMAN_WEBHOOK_SECRETS_DIR", secrets.path().display().to_string());
+    let mut cluster = Cluster::prepare_with_id(settings, CLUSTER_ID);
+    cluster.run_from_now_on(
+        &released_node(),
+        "CONFMAN_BACKUP_URL",
+        &folder_url(&out.join("backups")),
+    );
+    cluster.run_from_now_on(&released_node(), "CONFMAN_BACKUP_INTERVAL_SECONDS", "0");
+    cluster.start_node(0);
+    let mut body = cluster.initialise();
+    body.root_admins.push(Principal::api_key("reader"));
+    body.root_admins.extend(People::principals());
+    body.identity = people.identity();
+    let courier = cluster.courier(0);
+    eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await;
+    cluster.wait_ready(0).await;
+    assert_eq!(cluster.status(0).await.expect("a status").version, "0.1.0");
+
+    write("issued-key", &issue_keys(&cluster).await);
+    write_values(&cluster).await;
+    write_stamped_requests(&cluster).await;
+    write("open-request", &write_http_requests(&cluster, &people).await);
+    write("responses.json", &json!(read_everything(&cluster).await).to_string());
+    let url = format!("http://{}/api/v1/audit", cluster.http_address(0));
+    let export = Call::new(Method::GET, url, Some(&cluster.reader_key)).header("accept", "application/x-ndjson");
+    write("audit.jsonl", &export.send().await.expect("an export").text);
+
+    // The state has not been flushed yet, so whoever opens this copy replays the whole log.
+    cluster.kill(0);
+    copy(&cluster.data_folder(0), &out.join("killed"));
+
+    start(&mut cluster).await;
+    send(&cluster, Method::GET, "/config?consistency=linearizable", None).await;
+    let metrics = scrape(&cluster, 0).await.expect("metrics").text;
+    let declarations: Vec<_> = metrics.lines().filter(|line| line.starts_with("# TYPE")).collect();
+    write("metrics.txt", &declarations.join("\n"));
+    send(&cluster, Method::POST, "/admin/snapshot", None).await;
+    back_up(&cluster).await;
+    assert!(cluster.process(0).stop("-TERM").await.success());
+    copy(&cluster.data_folder(0), &out.join("stopped"));
+
+    // RocksDB's own logs name this machine.
+    let options = ["--exclude=LOG", "--exclude=LOG.old.*", "--owner=0", "--group=0", "-czf"];
+    run(Command::new("tar").args(options).args([ARCHIVE, "."]).current_dir(out));
+}
