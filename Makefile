@@ -49,6 +49,13 @@ demo-down: ## Remove everything that `make demo` made
 test: ## Run every test: units, storage, nodes over sockets, operator against a real API server, the story on real pods
 	@e2e/scripts/test
 
+.PHONY: test-long
+test-long: build ## Run the long forms: tests named long_…, more simulation seeds, damaged volumes and generated requests
+	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_
+	@$(MAKE) sim SEEDS=$(or $(SEEDS),1000)
+	@$(MAKE) damage FLIPS=$(or $(FLIPS),1000)
+	@$(MAKE) schemathesis
+
 .PHONY: e2e
 e2e: build ## Run only the story on real pods
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
@@ -112,20 +119,31 @@ damage: prepare ## Flip a bit of a volume or cut a file short, again and again, 
 	cargo test --workspace --locked --test store -- flips:: --nocapture
 
 .PHONY: upgrades
-upgrades: prepare ## Upgrade a cluster to the next version under load, and back (builds a second program)
+upgrades: prepare ## Upgrade and roll back under load: from release 0.1.0, and to a stand-in for the next cluster version (builds both)
 	@e2e/scripts/upgrades
 
 .PHONY: fuzz
 fuzz: prepare ## Feed everything that a node parses with what a fuzzer makes up (SECONDS=60 for each target, TARGETS="path body")
 	@$(STEP) "fuzz targets" node/fuzz/run "$(or $(SECONDS),60)" $(TARGETS)
 
-.PHONY: verify
-verify: prepare ## Check format, lints, docs, dependencies, tidiness and generated files; writes nothing
+.PHONY: check
+check: lint ## The short loop: format, clippy and the unit tests
+	@$(STEP) "unit tests" cargo test --workspace --locked --quiet --lib --bins
+
+.PHONY: lint
+lint:
+	@e2e/scripts/prepare node
 	@$(STEP) "format" cargo fmt --all --check
-	@$(STEP) "lints" cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
-	@for crate in core api crds; do $(STEP) "confman-$$crate alone" cargo check --package confman-$$crate --locked --quiet; done
+	@$(STEP) "clippy" cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
+
+.PHONY: verify
+verify: prepare lint ## Check format, lints, docs, dependencies, tidiness and generated files; writes nothing
+	@$(STEP) "shellcheck" e2e/scripts/tool shellcheck --severity warning $$(git grep -l '^#!/usr/bin/env bash' -- ':!*.rs' ':!*.md')
+	@$(STEP) "go vet" e2e/scripts/go -C e2e/kube vet ./local ./pause
+	@$(STEP) "libraries without the client feature" cargo check --package confman-api --package confman-crds --locked --quiet
 	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
 	@$(STEP) "bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
+	@$(STEP) "mutation patches apply" e2e/scripts/mutations check
 	@$(STEP) "tidy, dependency arrows" cargo test --workspace --locked --quiet --test tidy
 	@$(STEP) "generated files" cargo test --workspace --locked --quiet committed
 

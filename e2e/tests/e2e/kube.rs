@@ -1,7 +1,6 @@
 //! The local Kubernetes of `e2e/kube` itself, without pods: the story on real pods covers those.
 
 use std::collections::BTreeSet;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::Command;
 
@@ -121,11 +120,8 @@ fn an_image_holds_the_program_its_libraries_and_public_authorities_and_is_reprod
 
 /// A bucket is called by https, as are issuers, webhooks and receivers of spans.
 #[test]
+#[ignore = "needs root for chroot; `make test` runs it"]
 fn a_node_with_nothing_but_the_files_of_its_image_can_call_others_by_https() -> anyhow::Result<()> {
-    let is_root = cfg!(target_os = "linux") && std::fs::metadata("/proc/self")?.uid() == 0;
-    if !is_root {
-        return Ok(());
-    }
     let folder = tempfile::tempdir()?;
     let archive = folder.path().join("image.tar");
     write_image(&beside_this_program("confman-node")?, &archive)?;

@@ -47,7 +47,9 @@ const ALLOWED_IN_TESTS: [&str; 2] = ["confman-api", "confman-core"];
 
 /// Test support needs no row in [`ALLOWED`], and is only ever a dev-dependency.
 fn is_test_support(name: &str) -> bool {
-    ["-testing", "-samples", "-fuzz"].iter().any(|part| name.contains(part))
+    ["-testing", "-samples", "-fuzz", "-compatibility"]
+        .iter()
+        .any(|part| name.contains(part))
 }
 
 /// The part of `cargo metadata` that is used here.
