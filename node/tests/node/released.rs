@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use confman_node::dev::People;
+use confman_node::cli::dev::People;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tempfile::TempDir;

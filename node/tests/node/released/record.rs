@@ -7,7 +7,7 @@ use std::process::Command;
 use confman_core::access::Role;
 use confman_core::principal::Principal;
 use confman_core::publish_request::Decision;
-use confman_node::dev::People;
+use confman_node::cli::dev::People;
 use reqwest::Method;
 use serde_json::{Value, json};
 
