@@ -1,7 +1,6 @@
 //! What the operator puts into `ConfigMap`s: the published values of a namespace, as files.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
@@ -9,10 +8,25 @@ use confman_core::principal::Principal;
 use confman_core::schema::Violation;
 use confman_core::webhook::TargetName;
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 /// The form of a projection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    strum::Display,
+    strum::VariantNames,
+    VariantArray,
+)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum ProjectionFormat {
     /// One file a key.
     Keys,
@@ -26,27 +40,16 @@ pub enum ProjectionFormat {
 
 impl ProjectionFormat {
     /// Every format.
-    pub const ALL: [Self; 4] = [Self::Keys, Self::Json, Self::Yaml, Self::Dotenv];
+    pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// As on the wire and in objects.
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Keys => "keys",
-            Self::Json => "json",
-            Self::Yaml => "yaml",
-            Self::Dotenv => "dotenv",
-        }
+        <Self as strum::VariantNames>::VARIANTS[self as usize]
     }
 
     /// The format with this name.
     pub fn parse(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|format| format.name() == text)
-    }
-}
-
-impl fmt::Display for ProjectionFormat {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.name())
     }
 }
 

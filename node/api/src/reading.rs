@@ -2,6 +2,8 @@
 
 use std::fmt::{Display, Formatter};
 
+use strum::VariantArray;
+
 /// How fresh a read must be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Consistency {
@@ -37,7 +39,7 @@ impl Display for Consistency {
 }
 
 /// A representation of a value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray)]
 pub enum Representation {
     /// Value and metadata.
     Json,
@@ -51,7 +53,7 @@ pub enum Representation {
 
 impl Representation {
     /// In the order of preference.
-    pub const ALL: [Self; 4] = [Self::Json, Self::Yaml, Self::Text, Self::Octets];
+    pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// Its media type.
     pub const fn media_type(self) -> &'static str {
@@ -65,7 +67,7 @@ impl Representation {
 }
 
 /// A representation of all the values that apply to a namespace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray)]
 pub enum ViewRepresentation {
     /// Values with their origins.
     Json,
@@ -79,7 +81,7 @@ pub enum ViewRepresentation {
 
 impl ViewRepresentation {
     /// In the order of preference.
-    pub const ALL: [Self; 4] = [Self::Json, Self::Yaml, Self::Dotenv, Self::Properties];
+    pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// Its media type.
     pub const fn media_type(self) -> &'static str {

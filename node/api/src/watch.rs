@@ -1,8 +1,5 @@
 //! Changes as a watcher sees them: the events of a stream and what each carries.
 
-use std::fmt;
-
-pub use confman_core::audit::AuditAction;
 use confman_core::audit::AuditEvent;
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
@@ -11,7 +8,10 @@ use confman_core::publish_request::RequestState;
 use confman_core::value::ValueType;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use strum::VariantArray;
 use utoipa::ToSchema;
+
+pub use confman_core::audit::AuditAction;
 
 /// Media type of a stream (HTML Living Standard, section 9.2, server-sent events).
 pub const EVENT_STREAM: &str = "text/event-stream";
@@ -23,8 +23,23 @@ pub const RESET: &str = "reset";
 pub const CLOSED: &str = "closed";
 
 /// What a change is about. Also the name of its event and an item of the parameter `types`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    strum::Display,
+    strum::VariantNames,
+    VariantArray,
+)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum ChangeKind {
     /// A value went live, or was deleted.
     Values,
@@ -36,15 +51,11 @@ pub enum ChangeKind {
 
 impl ChangeKind {
     /// Every kind.
-    pub const ALL: [Self; 3] = [Self::Values, Self::Workflow, Self::Governance];
+    pub const ALL: [Self; 3] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// As on the wire.
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Values => "values",
-            Self::Workflow => "workflow",
-            Self::Governance => "governance",
-        }
+        <Self as strum::VariantNames>::VARIANTS[self as usize]
     }
 
     /// The kind with this name.
@@ -80,12 +91,6 @@ impl ChangeKind {
             | AuditAction::ApiKeyIssued
             | AuditAction::ApiKeyRevoked => Self::Governance,
         }
-    }
-}
-
-impl fmt::Display for ChangeKind {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.name())
     }
 }
 

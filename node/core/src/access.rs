@@ -3,11 +3,15 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 /// What a principal holds in a config namespace. Roles only add up; there is no denial.
 // Read as text, not as an enum: only then can a wrong subject be reported with the role that it was given.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display, VariantArray,
+)]
 #[serde(rename_all = "camelCase", try_from = "String")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Role {
     /// Reads published values.
     Viewer,
@@ -21,11 +25,11 @@ pub enum Role {
 
 impl Role {
     /// Every role, weakest first.
-    pub const ALL: [Self; 4] = [Self::Viewer, Self::Editor, Self::Publisher, Self::Admin];
+    pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
 }
 
 /// What is attempted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, VariantArray)]
 #[serde(rename_all = "camelCase")]
 pub enum Action {
     /// Read published values, requests and audit.
@@ -50,17 +54,7 @@ pub enum Action {
 
 impl Action {
     /// Every action, in the order of the table.
-    pub const ALL: [Self; 9] = [
-        Self::ReadPublished,
-        Self::ReadDrafts,
-        Self::EditDraft,
-        Self::Submit,
-        Self::Review,
-        Self::Publish,
-        Self::Rollback,
-        Self::Govern,
-        Self::DeleteNamespace,
-    ];
+    pub const ALL: [Self; 9] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// The weakest role that may do it; stronger roles may too.
     pub const fn least_role(self) -> Role {
@@ -79,17 +73,6 @@ impl TryFrom<String> for Role {
     fn try_from(text: String) -> Result<Self, String> {
         let found = Self::ALL.into_iter().find(|role| role.to_string() == text);
         found.ok_or_else(|| format!("{text:?} is no role: there are viewer, editor, publisher and admin"))
-    }
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::Viewer => "viewer",
-            Self::Editor => "editor",
-            Self::Publisher => "publisher",
-            Self::Admin => "admin",
-        })
     }
 }
 

@@ -45,7 +45,7 @@ impl Digest {
 
     /// Its 64 lower-case hex digits alone.
     pub fn hex(&self) -> String {
-        self.text().as_str()[PREFIX.len()..].to_owned()
+        hex::encode(self.0)
     }
 
     /// The text form, without an allocation: every read has one in its entity tag, every write several in its event.
@@ -53,9 +53,7 @@ impl Digest {
         let mut text = [0; TEXT_BYTES];
         let (prefix, digits) = text.split_at_mut(PREFIX.len());
         prefix.copy_from_slice(PREFIX.as_bytes());
-        for (pair, byte) in digits.as_chunks_mut::<2>().0.iter_mut().zip(self.0) {
-            *pair = [hex_digit(byte >> 4), hex_digit(byte & 15)];
-        }
+        hex::encode_to_slice(self.0, digits).expect("32 bytes are 64 digits");
         Text(text)
     }
 }
@@ -99,33 +97,11 @@ pub struct DigestError;
 impl Digest {
     /// Parses the text form.
     pub fn parse(text: &str) -> Result<Self, DigestError> {
-        let hex = text.strip_prefix(PREFIX).ok_or(DigestError)?.as_bytes();
-        let (pairs, []) = hex.as_chunks::<2>() else {
-            return Err(DigestError);
-        };
-        if pairs.len() != 32 {
+        let digits = text.strip_prefix(PREFIX).ok_or(DigestError)?;
+        if digits.bytes().any(|digit| digit.is_ascii_uppercase()) {
             return Err(DigestError);
         }
-        let mut bytes = [0; 32];
-        for (byte, [high, low]) in bytes.iter_mut().zip(pairs) {
-            *byte = hex_value(*high)? << 4 | hex_value(*low)?;
-        }
-        Ok(Self(bytes))
-    }
-}
-
-fn hex_digit(value: u8) -> u8 {
-    match value {
-        0..=9 => b'0' + value,
-        _ => b'a' + value - 10,
-    }
-}
-
-fn hex_value(digit: u8) -> Result<u8, DigestError> {
-    match digit {
-        b'0'..=b'9' => Ok(digit - b'0'),
-        b'a'..=b'f' => Ok(digit - b'a' + 10),
-        _ => Err(DigestError),
+        hex::FromHex::from_hex(digits).map(Self).map_err(|_| DigestError)
     }
 }
 

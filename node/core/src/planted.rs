@@ -1,7 +1,10 @@
 //! Deprecated names of mutations, kept for programs that import them. The mutations are patches in `e2e/mutations`.
 
+use strum::VariantArray;
+
 /// One mistake in one rule.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::VariantNames, VariantArray)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Mistake {
     /// The same person's second approval counts again.
     ApproveTwiceCountsTwice,
@@ -57,63 +60,11 @@ pub enum Mistake {
 
 impl Mistake {
     /// Every mistake.
-    pub const ALL: [Self; 25] = [
-        Self::ApproveTwiceCountsTwice,
-        Self::DigestUnchecked,
-        Self::ContributorMayApprove,
-        Self::BaseVersionUnchecked,
-        Self::ChildLoosensParent,
-        Self::ServiceAccountCounts,
-        Self::RejectedRequestApprovedLater,
-        Self::RollbackSkipsApproval,
-        Self::AliasIgnored,
-        Self::LoginForgotten,
-        Self::VerdictIgnored,
-        Self::BaseComesBack,
-        Self::LooseningUnnoticed,
-        Self::AliasByOneAdmin,
-        Self::DeletionUnreviewed,
-        Self::DeletionByOne,
-        Self::ManualIgnored,
-        Self::ManualForgotten,
-        Self::AnyonePublishes,
-        Self::PublisherCountsNothing,
-        Self::HandsGoneWithDraft,
-        Self::FinalIgnored,
-        Self::LoosenedByDescription,
-        Self::OldStampCounts,
-        Self::WritersForgotten,
-    ];
+    pub const ALL: [Self; 25] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// Its name.
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::ApproveTwiceCountsTwice => "approve-twice-counts-twice",
-            Self::DigestUnchecked => "digest-unchecked",
-            Self::ContributorMayApprove => "contributor-may-approve",
-            Self::BaseVersionUnchecked => "base-version-unchecked",
-            Self::ChildLoosensParent => "child-loosens-parent",
-            Self::ServiceAccountCounts => "service-account-counts",
-            Self::RejectedRequestApprovedLater => "rejected-request-approved-later",
-            Self::RollbackSkipsApproval => "rollback-skips-approval",
-            Self::AliasIgnored => "alias-ignored",
-            Self::LoginForgotten => "login-forgotten",
-            Self::VerdictIgnored => "verdict-ignored",
-            Self::BaseComesBack => "base-comes-back",
-            Self::LooseningUnnoticed => "loosening-unnoticed",
-            Self::AliasByOneAdmin => "alias-by-one-admin",
-            Self::DeletionUnreviewed => "deletion-unreviewed",
-            Self::DeletionByOne => "deletion-by-one",
-            Self::ManualIgnored => "manual-ignored",
-            Self::ManualForgotten => "manual-forgotten",
-            Self::AnyonePublishes => "anyone-publishes",
-            Self::PublisherCountsNothing => "publisher-counts-nothing",
-            Self::HandsGoneWithDraft => "hands-gone-with-draft",
-            Self::FinalIgnored => "final-ignored",
-            Self::LoosenedByDescription => "loosened-by-description",
-            Self::OldStampCounts => "old-stamp-counts",
-            Self::WritersForgotten => "writers-forgotten",
-        }
+        <Self as strum::VariantNames>::VARIANTS[self as usize]
     }
 
     /// The mistake of this name.

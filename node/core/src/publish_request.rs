@@ -1,9 +1,9 @@
 //! The workflow item for one change of one key.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
@@ -69,7 +69,9 @@ pub enum Operation {
 }
 
 /// Where a request stands.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display, VariantArray,
+)]
 pub enum RequestState {
     /// Waiting for reviews.
     PendingReview,
@@ -88,14 +90,7 @@ pub enum RequestState {
 
 impl RequestState {
     /// Every state.
-    pub const ALL: [Self; 6] = [
-        Self::PendingReview,
-        Self::Approved,
-        Self::Published,
-        Self::Rejected,
-        Self::Withdrawn,
-        Self::Superseded,
-    ];
+    pub const ALL: [Self; 6] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// True once nothing more can happen.
     pub const fn is_final(self) -> bool {
@@ -106,14 +101,8 @@ impl RequestState {
     }
 }
 
-impl fmt::Display for RequestState {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self, formatter)
-    }
-}
-
 /// What a reviewer decided.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display)]
 pub enum Decision {
     /// Publish it.
     Approve,
@@ -123,12 +112,6 @@ pub enum Decision {
     Withdraw,
     /// Publish what is approved.
     Publish,
-}
-
-impl fmt::Display for Decision {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self, formatter)
-    }
 }
 
 /// One recorded transition of a request, with its place in the log.

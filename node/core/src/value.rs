@@ -1,7 +1,6 @@
 //! Configuration values: typed, canonical, and never silently altered.
 
 use std::borrow::Cow;
-use std::fmt;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -12,8 +11,9 @@ use crate::canonical_json;
 use crate::digest::Digest;
 
 /// Kind of a value; part of its digest.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum ValueType {
     /// UTF-8 text.
     String,
@@ -29,20 +29,6 @@ pub enum ValueType {
     Binary,
     /// The address of a secret kept elsewhere, like `vault://payments/stripe#key`; stored and returned as it is.
     SecretRef,
-}
-
-impl fmt::Display for ValueType {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::String => "string",
-            Self::Number => "number",
-            Self::Boolean => "boolean",
-            Self::Null => "null",
-            Self::Json => "json",
-            Self::Binary => "binary",
-            Self::SecretRef => "secret-ref",
-        })
-    }
 }
 
 /// Why a value was refused.

@@ -9,6 +9,7 @@ mod url;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 use crate::ids::{NamespacePath, Timestamp, text_conversions};
 
@@ -142,7 +143,7 @@ pub enum WebhookFormat {
 }
 
 /// What is told to the outside.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, VariantArray)]
 #[serde(rename_all = "camelCase")]
 pub enum WebhookEvent {
     /// A publish request waits for review.
@@ -161,14 +162,7 @@ pub enum WebhookEvent {
 
 impl WebhookEvent {
     /// Every event.
-    pub const ALL: [Self; 6] = [
-        Self::Submitted,
-        Self::Approved,
-        Self::Rejected,
-        Self::Published,
-        Self::RolledBack,
-        Self::RotationDue,
-    ];
+    pub const ALL: [Self; 6] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// The `type` of a generic payload; stable.
     pub const fn payload_type(self) -> &'static str {

@@ -3,9 +3,11 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
+
+use crate::ids::{NamespacePath, Timestamp};
 
 use super::{TargetName, WebhookEvent};
-use crate::ids::{NamespacePath, Timestamp};
 
 /// An outbox row: one event on its way to one target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,7 +84,7 @@ pub enum DeliveryResult {
 }
 
 /// Why an attempt had no answer. The text form is stable.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, VariantArray)]
 #[serde(rename_all = "camelCase")]
 pub enum FailureCause {
     /// The namespace has no such target any more.
@@ -105,16 +107,7 @@ pub enum FailureCause {
 
 impl FailureCause {
     /// Every cause.
-    pub const ALL: [Self; 8] = [
-        Self::TargetRemoved,
-        Self::SecretUnusable,
-        Self::NameUnresolved,
-        Self::AddressForbidden,
-        Self::ConnectFailed,
-        Self::TlsFailed,
-        Self::TimedOut,
-        Self::AnswerBroken,
-    ];
+    pub const ALL: [Self; 8] = *Self::VARIANTS.as_array().expect("one per variant");
 }
 
 impl fmt::Display for FailureCause {

@@ -5,12 +5,11 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
+use ipnet::IpNet;
+
 /// A CIDR, e.g. `10.96.0.0/12` or `fd00::/8`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Network {
-    address: IpAddr,
-    prefix: u8,
-}
+pub struct Network(IpNet);
 
 /// Text that is no CIDR.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -19,29 +18,13 @@ pub struct NotANetwork(String);
 
 impl Network {
     const fn new(address: IpAddr, prefix: u8) -> Self {
-        Self { address, prefix }
+        Self(IpNet::new_assert(address, prefix))
     }
 
     /// True if `address` is in it.
     pub fn contains(&self, address: IpAddr) -> bool {
-        match (self.address, address) {
-            (IpAddr::V4(network), IpAddr::V4(address)) => {
-                let mask = mask(32, self.prefix);
-                u128::from(network.to_bits()) & mask == u128::from(address.to_bits()) & mask
-            }
-            (IpAddr::V6(network), IpAddr::V6(address)) => {
-                let mask = mask(128, self.prefix);
-                network.to_bits() & mask == address.to_bits() & mask
-            }
-            (IpAddr::V4(_), IpAddr::V6(_)) | (IpAddr::V6(_), IpAddr::V4(_)) => false,
-        }
+        self.0.contains(&address)
     }
-}
-
-/// The first `prefix` of `width` bits.
-fn mask(width: u32, prefix: u8) -> u128 {
-    let all = u128::MAX >> (128 - width);
-    all & !(all.checked_shr(u32::from(prefix)).unwrap_or(0))
 }
 
 impl FromStr for Network {
@@ -50,6 +33,7 @@ impl FromStr for Network {
     fn from_str(text: &str) -> Result<Self, NotANetwork> {
         let refused = || NotANetwork(text.chars().take(64).collect());
         let (address, prefix) = text.split_once('/').ok_or_else(refused)?;
+        // Not the parser of `IpNet`, which takes leading zeros in an address.
         let address: IpAddr = address.parse().map_err(|_| refused())?;
         // As Kubernetes reads them: no sign, no leading zero, and an IPv4 network in its own form, in which it is compared.
         if prefix.starts_with(['+', '0']) && prefix != "0"
@@ -58,20 +42,16 @@ impl FromStr for Network {
             return Err(refused());
         }
         let prefix: u8 = prefix.parse().map_err(|_| refused())?;
-        let (width, bits) = match address {
-            IpAddr::V4(address) => (32, u128::from(address.to_bits())),
-            IpAddr::V6(address) => (128, address.to_bits()),
-        };
-        if u32::from(prefix) > width || bits & !mask(width, prefix) != 0 {
-            return Err(refused());
-        }
-        Ok(Self::new(address, prefix))
+        let network = IpNet::new(address, prefix).map_err(|_| refused())?;
+        (network == network.trunc())
+            .then_some(Self(network))
+            .ok_or_else(refused)
     }
 }
 
 impl fmt::Display for Network {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}/{}", self.address, self.prefix)
+        write!(formatter, "{}", self.0)
     }
 }
 
@@ -237,6 +217,7 @@ mod tests {
             "fd00::1/8",
             "a/8",
             "10.0.0.0/08",
+            "010.0.0.0/8",
             "10.0.0.0/+8",
             "::ffff:10.0.0.0/104",
         ] {

@@ -145,10 +145,7 @@ fn governance_digests_are_those_of_the_file() {
 fn stamps_are_those_of_the_file() {
     let vectors: Signatures = serde_json::from_str(STAMPS).expect("the file has the shape above");
     let seed: Vec<u8> = (0..32).collect();
-    let hex = seed
-        .iter()
-        .fold(String::new(), |text, byte| format!("{text}{byte:02x}"));
-    assert_eq!(vectors.seed_hex, hex);
+    assert_eq!(vectors.seed_hex, hex::encode(&seed));
     let signing = SigningKey::from_bytes(&seed.try_into().expect("32 bytes"));
     let public = STANDARD.decode(&vectors.public_key).expect("base64");
     let mut kinds = Vec::new();
