@@ -3,6 +3,7 @@
 use confman_core::canonical_json::canonical_json;
 use confman_core::value::{ConfigValue, ValueError, ValueType, canonical_json_text};
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
 fn json(text: &str) -> Result<ConfigValue, ValueError> {
     ConfigValue::from_json_text(text)
@@ -234,6 +235,29 @@ fn any_json() -> impl Strategy<Value = serde_json::Value> {
                 .prop_map(|members| serde_json::Value::Object(members.into_iter().collect())),
         ]
     })
+}
+
+/// Objects with plain names and whole numbers, which take the one-pass path.
+fn plain_object() -> impl Strategy<Value = serde_json::Value> {
+    let leaf = any::<i32>().prop_map(serde_json::Value::from);
+    leaf.prop_recursive(3, 32, 6, |inner| {
+        prop::collection::btree_map("[ -~]{0,3}", inner, 0..6).prop_map(serde_json::Value::from_iter)
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        cases: 2_000,
+        rng_seed: RngSeed::Fixed(8785),
+        ..ProptestConfig::default()
+    })]
+
+    #[test]
+    fn canonical_json_agrees_with_an_independent_implementation(value in prop_oneof![any_json(), plain_object()]) {
+        let expected = serde_json_canonicalizer::to_string(&value).expect("I-JSON");
+        prop_assert_eq!(&canonical_json(&value), &expected);
+        prop_assert_eq!(&canonical(&format!("{value:#}")), &expected);
+    }
 }
 
 proptest! {
