@@ -1,6 +1,5 @@
 //! The description (`OpenAPI` 3.1) of the public port, generated from the route table and the bodies; committed as `openapi.json`.
 
-mod bodies;
 mod components;
 mod headers;
 mod problems;
@@ -9,6 +8,7 @@ mod responses;
 use std::fmt::Write as _;
 
 use utoipa::openapi::path::{HttpMethod, OperationBuilder, ParameterBuilder, ParameterIn};
+use utoipa::openapi::request_body::{RequestBody, RequestBodyBuilder};
 use utoipa::openapi::security::SecurityRequirement;
 use utoipa::openapi::{
     Content, ContentBuilder, Info, License, ObjectBuilder, OneOfBuilder, OpenApi, OpenApiBuilder, Paths, Ref, RefOr,
@@ -17,6 +17,7 @@ use utoipa::openapi::{
 
 use crate::limits;
 use crate::problem::ProblemType;
+use crate::routes::operation::Body;
 use crate::routes::{Access, Method, Port, ROUTES, Route};
 
 /// Name of the security scheme of keys; the one of tokens is `bearer`, and client certificates need none in a request.
@@ -96,17 +97,33 @@ fn operation(route: &Route) -> utoipa::openapi::path::Operation {
     for (name, about) in headers::precondition(route)
         .iter()
         .chain(&headers::absence(route))
-        .chain(headers::headers(route.id))
+        .chain(route.id.operation().headers)
     {
         builder = builder.parameter(parameter(name, ParameterIn::Header, about));
     }
-    builder = builder.request_body(bodies::body(route.id));
+    builder = builder.request_body(request_body(route.id.operation().body));
     if route.access == Access::Known {
         for scheme in [API_KEY_SCHEME, BEARER_SCHEME] {
             builder = builder.security(SecurityRequirement::new(scheme, Vec::<String>::new()));
         }
     }
     builder.responses(responses::responses(route)).build()
+}
+
+fn request_body(body: Body) -> Option<RequestBody> {
+    let json = |schemas: &[&str], required| {
+        let body = RequestBodyBuilder::new().content("application/json", one_of(schemas));
+        body.required(Some(required))
+    };
+    Some(match body {
+        Body::None => return None,
+        Body::Json(schemas) => json(schemas, Required::True).build(),
+        Body::Optional(schema) => json(&[schema], Required::False).build(),
+        Body::Value => json(&[], Required::True)
+            .content("text/plain", text_content())
+            .content("application/octet-stream", text_content())
+            .build(),
+    })
 }
 
 fn parameter(name: &str, place: ParameterIn, about: &str) -> ParameterBuilder {
@@ -129,6 +146,11 @@ fn reference(schema: &str) -> Content {
 }
 
 fn one_of(schemas: &[&str]) -> Content {
+    match schemas {
+        [] => return any_content(),
+        [schema] => return reference(schema),
+        _ => {}
+    }
     let either = schemas.iter().fold(OneOfBuilder::new(), |either, schema| {
         either.item(Ref::from_schema_name(*schema))
     });
@@ -147,31 +169,4 @@ fn text_content() -> Content {
 }
 
 #[cfg(test)]
-mod tests {
-    #[test]
-    fn every_schema_and_response_that_is_named_is_there() {
-        let document: serde_json::Value = serde_json::from_str(&super::document()).expect("the document is JSON");
-        let text = document.to_string();
-        for kind in ["schemas", "responses"] {
-            for named in text.split(&format!("#/components/{kind}/")).skip(1) {
-                let name = named.split('"').next().expect("a name");
-                assert!(document["components"][kind][name].is_object(), "{kind}: {name}");
-            }
-        }
-    }
-
-    /// `CONFMAN_WRITE_GENERATED=1 cargo test -p confman-api openapi` writes it again.
-    #[test]
-    fn the_committed_document_is_the_generated_one() {
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("openapi.json");
-        let generated = super::document();
-        if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
-            std::fs::write(&path, &generated).expect("the document can be written");
-        }
-        let committed = std::fs::read_to_string(&path).unwrap_or_default();
-        assert!(
-            committed == generated,
-            "node/api/openapi.json is not current; run `make generate`"
-        );
-    }
-}
+mod tests;

@@ -3,8 +3,13 @@
 //! The node maps each row to its handler, the tests walk the rows without credentials, and the description of the
 //! interface is generated from them.
 
+pub(crate) mod operation;
 mod parameters;
 
+use self::operation::{
+    AUDIT_HEADERS, Body, IDEMPOTENT, LOOSENS, OPENS_REQUEST, Operation, Success, VALUE_HEADERS, VIEW_HEADERS,
+    WATCH_HEADERS,
+};
 pub use self::parameters::Parameter;
 use self::parameters::{
     BY_STATE, DRY_RUN, LIST_REQUESTS, NONE, OF_OBJECT, PAGED, PROJECTION, READ_AUDIT, READ_CONFIG, READ_HISTORY,
@@ -103,11 +108,23 @@ impl Route {
 }
 
 macro_rules! routes {
-    ($($id:ident: $port:ident $method:ident $pattern:literal, $access:ident, $summary:literal, $query:expr;)+) => {
+    ($($id:ident: $port:ident $method:ident $pattern:literal, $access:ident, $summary:literal, $query:expr
+       $(, $field:ident: $value:expr)*;)+) => {
         /// Name of a route; the node has one handler for each.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum RouteId {
             $(#[doc = $summary] $id,)+
+        }
+
+        impl RouteId {
+            /// What the `OpenAPI` document says beyond the fields of [`Route`].
+            pub(crate) const fn operation(self) -> Operation {
+                let mut operation = Operation::DEFAULT;
+                match self {
+                    $(Self::$id => { $(operation.$field = $value;)* })+
+                }
+                operation
+            }
         }
 
         /// The table.
@@ -124,76 +141,137 @@ macro_rules! routes {
 }
 
 routes! {
-    ListRoot: Public Get "/api/v1/config", Known, "Lists the keys of the root namespace", READ_CONFIG;
+    ListRoot: Public Get "/api/v1/config", Known, "Lists the keys of the root namespace", READ_CONFIG,
+        headers: VALUE_HEADERS, success: Success::Json("a page of keys", &["KeyPage"]);
     ReadConfig: Public Get "/api/v1/config/{*path}", Known,
         "Reads the value of a key, or lists the keys of a namespace, whichever the path names; `KEY:meta` is what people \
-         say about the key", READ_CONFIG;
+         say about the key", READ_CONFIG,
+        headers: VALUE_HEADERS, success: Success::ValueOrPage;
     WriteConfig: Public Put "/api/v1/config/{*path}", Known,
-        "Writes a key directly, where the namespace does not require approval", WRITE_VALUE;
+        "Writes a key directly, where the namespace does not require approval", WRITE_VALUE,
+        headers: IDEMPOTENT, body: Body::Value, success: Success::Json("the new version", &["WrittenView"]);
     DeleteConfig: Public Delete "/api/v1/config/{*path}", Known,
-        "Deletes a key directly, where the namespace does not require approval", NONE;
+        "Deletes a key directly, where the namespace does not require approval", NONE,
+        headers: IDEMPOTENT, success: Success::Json("the new version", &["WrittenView"]);
     DescribeConfig: Public Patch "/api/v1/config/{*path}", Known,
-        "Changes description, tags, final or pins of a key: the path ends with `:meta`", NONE;
-    EffectiveRoot: Public Get "/api/v1/effective", Known, "Reads all values of the root namespace", READ_VIEW;
+        "Changes description, tags, final or pins of a key: the path ends with `:meta`", NONE,
+        headers: IDEMPOTENT, body: Body::Json(&["MetaPatch"]), accepted: LOOSENS;
+    EffectiveRoot: Public Get "/api/v1/effective", Known, "Reads all values of the root namespace", READ_VIEW,
+        headers: VIEW_HEADERS, success: Success::ViewOrValue;
     Effective: Public Get "/api/v1/effective/{*path}", Known,
-        "Reads what a namespace sees, its own values and those it inherits: all of it, or one key", READ_VIEW;
+        "Reads what a namespace sees, its own values and those it inherits: all of it, or one key", READ_VIEW,
+        headers: VIEW_HEADERS, success: Success::ViewOrValue;
     History: Public Get "/api/v1/history/{*path}", Known,
-        "Lists the versions of a key, newest first; of `KEY:diff`: what changed between two of them", READ_HISTORY;
-    DraftsRoot: Public Get "/api/v1/drafts", Known, "Lists the drafts of the root namespace", PAGED;
+        "Lists the versions of a key, newest first; of `KEY:diff`: what changed between two of them", READ_HISTORY,
+        success: Success::Json("a page of versions, or of KEY:diff the difference",
+            &["VersionPage", "VersionDiffView"]);
+    DraftsRoot: Public Get "/api/v1/drafts", Known, "Lists the drafts of the root namespace", PAGED,
+        success: Success::Json("a page of drafts", &["DraftPage"]);
     ReadDraft: Public Get "/api/v1/drafts/{*path}", Known,
-        "Reads the draft of a key, or lists the drafts of a namespace, whichever the path names", PAGED;
-    WriteDraft: Public Put "/api/v1/drafts/{*path}", Known, "Writes the draft of a key", WRITE_VALUE;
-    DeleteDraft: Public Delete "/api/v1/drafts/{*path}", Known, "Throws the draft of a key away", NONE;
+        "Reads the draft of a key, or lists the drafts of a namespace, whichever the path names", PAGED,
+        success: Success::Json("a draft, or a page of drafts", &["DraftView", "DraftPage"]);
+    WriteDraft: Public Put "/api/v1/drafts/{*path}", Known, "Writes the draft of a key", WRITE_VALUE,
+        headers: IDEMPOTENT, body: Body::Value, success: Success::Json("the draft is written", &["DraftWrittenView"]);
+    DeleteDraft: Public Delete "/api/v1/drafts/{*path}", Known, "Throws the draft of a key away", NONE,
+        headers: IDEMPOTENT, success: Success::NoContent;
     ListPublishRequests: Public Get "/api/v1/publish-requests", Known,
-        "Lists publish requests, the last submitted first; a page may have few items and not be the last", LIST_REQUESTS;
+        "Lists publish requests, the last submitted first; a page may have few items and not be the last", LIST_REQUESTS,
+        success: Success::Json("a page of publish requests", &["PublishRequestPage"]);
     OpenPublishRequest: Public Post "/api/v1/publish-requests", Known,
-        "Asks for a change of a key: of a draft, of a value in the body, a deletion or a rollback", NONE;
+        "Asks for a change of a key: of a draft, of a value in the body, a deletion or a rollback", NONE,
+        headers: IDEMPOTENT, body: Body::Json(&["OpenRequestBody"]),
+        success: Success::Created("the request", "PublishRequestView");
     DecidePublishRequest: Public Post "/api/v1/publish-requests/{id}/{action}", Known,
-        "Decides: the action is `approve`, `reject`, `withdraw` or `publish`", NONE;
+        "Decides: the action is `approve`, `reject`, `withdraw` or `publish`", NONE,
+        headers: IDEMPOTENT, body: Body::Optional("DecisionBody"),
+        success: Success::Json("the request", &["PublishRequestView"]);
     RollBack: Public Post "/api/v1/rollback/{*path}", Known,
-        "Goes back to an earlier version: at once, or by a publish request where the namespace says so", NONE;
+        "Goes back to an earlier version: at once, or by a publish request where the namespace says so", NONE,
+        headers: IDEMPOTENT, body: Body::Json(&["RollbackBody"]),
+        success: Success::Json("the new version", &["WrittenView"]), accepted: OPENS_REQUEST;
     AdminRollBack: Public Post "/api/v1/admin/rollback", Known,
-        "The same, with namespace and key in the body", NONE;
-    ListNamespaces: Public Get "/api/v1/namespaces", Known, "Lists the namespaces that the caller may read", PAGED;
-    CreateNamespace: Public Post "/api/v1/namespaces", Known, "Creates a namespace", NONE;
+        "The same, with namespace and key in the body", NONE,
+        headers: IDEMPOTENT, body: Body::Json(&["NamedRollbackBody"]),
+        success: Success::Json("the new version", &["WrittenView"]), accepted: OPENS_REQUEST;
+    ListNamespaces: Public Get "/api/v1/namespaces", Known, "Lists the namespaces that the caller may read", PAGED,
+        success: Success::Json("a page of namespaces", &["NamespacePage"]);
+    CreateNamespace: Public Post "/api/v1/namespaces", Known, "Creates a namespace", NONE,
+        headers: IDEMPOTENT, body: Body::Json(&["CreateNamespaceBody"]),
+        success: Success::Created("the namespace is there", "NamespaceWrittenView");
     ReadNamespace: Public Get "/api/v1/namespaces/{*path}", Known,
         "Reads a namespace, or with `:roles`, `:schema`, `:workflow` or `:webhooks` at the end that part; `:settings` is \
-         all of `/`. Webhooks come with how they do, for admins", READ_ONE;
+         all of `/`. Webhooks come with how they do, for admins", READ_ONE,
+        success: Success::Json("the namespace, or the part that is named",
+            &["NamespaceView", "RolesView", "SchemaBindingView", "WorkflowView", "Webhooks"]);
     WriteNamespace: Public Put "/api/v1/namespaces/{*path}", Known,
-        "Creates or replaces a namespace, or that part of it; what loosens it becomes a publish request", DRY_RUN;
-    DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace", NONE;
-    ReadSchema: Public Get "/api/v1/schemas/{*path}", Known, "Reads a schema", READ_SCHEMA;
-    WriteSchema: Public Put "/api/v1/schemas/{*path}", Known, "Stores the next revision of a schema", NONE;
-    ReadPublishRequest: Public Get "/api/v1/publish-requests/{id}", Known, "Reads one publish request", READ_ONE;
-    AuditRoot: Public Get "/api/v1/audit", Known, "Reads the audit trail of the whole cluster", READ_AUDIT;
+        "Creates or replaces a namespace, or that part of it; what loosens it becomes a publish request", DRY_RUN,
+        headers: IDEMPOTENT,
+        body: Body::Json(&["NamespaceSettings", "RolesView", "SchemaBindingView", "WorkflowView", "Webhooks"]),
+        success: Success::Json("the namespace is written, or with `dryRun` what the schema would break",
+            &["NamespaceWrittenView", "SchemaReport"]), accepted: LOOSENS;
+    DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace", NONE,
+        headers: IDEMPOTENT, success: Success::NoContent;
+    ReadSchema: Public Get "/api/v1/schemas/{*path}", Known, "Reads a schema", READ_SCHEMA,
+        success: Success::Json("the schema", &["SchemaView"]);
+    WriteSchema: Public Put "/api/v1/schemas/{*path}", Known, "Stores the next revision of a schema", NONE,
+        headers: IDEMPOTENT, body: Body::Json(&[]),
+        success: Success::Json("the revision is stored", &["SchemaWrittenView"]);
+    ReadPublishRequest: Public Get "/api/v1/publish-requests/{id}", Known, "Reads one publish request", READ_ONE,
+        success: Success::Json("the request", &["PublishRequestView"]);
+    AuditRoot: Public Get "/api/v1/audit", Known, "Reads the audit trail of the whole cluster", READ_AUDIT,
+        headers: AUDIT_HEADERS, success: Success::Audit;
     Audit: Public Get "/api/v1/audit/{*path}", Known,
-        "Reads the audit trail of a namespace and those below it", READ_AUDIT;
-    AdminAuditRoot: Public Get "/api/v1/admin/audit", Known, "The same as `/audit`", READ_AUDIT;
-    AdminAudit: Public Get "/api/v1/admin/audit/{*path}", Known, "The same as `/audit/{path}`", READ_AUDIT;
-    WatchRoot: Public Get "/api/v1/watch", Known, "Streams the changes of the root namespace", WATCH;
-    Watch: Public Get "/api/v1/watch/{*path}", Known, "Streams the changes of a namespace, in log order", WATCH;
+        "Reads the audit trail of a namespace and those below it", READ_AUDIT,
+        headers: AUDIT_HEADERS, success: Success::Audit;
+    AdminAuditRoot: Public Get "/api/v1/admin/audit", Known, "The same as `/audit`", READ_AUDIT,
+        headers: AUDIT_HEADERS, success: Success::Audit;
+    AdminAudit: Public Get "/api/v1/admin/audit/{*path}", Known, "The same as `/audit/{path}`", READ_AUDIT,
+        headers: AUDIT_HEADERS, success: Success::Audit;
+    WatchRoot: Public Get "/api/v1/watch", Known, "Streams the changes of the root namespace", WATCH,
+        headers: WATCH_HEADERS, success: Success::Events;
+    Watch: Public Get "/api/v1/watch/{*path}", Known, "Streams the changes of a namespace, in log order", WATCH,
+        headers: WATCH_HEADERS, success: Success::Events;
     VerifyAudit: Public Get "/api/v1/audit:verify", Known,
-        "Walks the chain of the audit trail on this node; for admins of the root namespace", VERIFY_AUDIT;
-    IssueKey: Public Post "/api/v1/keys", Known, "Issues an API key and shows its text, once", NONE;
+        "Walks the chain of the audit trail on this node; for admins of the root namespace", VERIFY_AUDIT,
+        success: Success::Json("what the walk found", &["AuditVerifyView"]);
+    IssueKey: Public Post "/api/v1/keys", Known, "Issues an API key and shows its text, once", NONE,
+        body: Body::Json(&["IssueKeyBody"]),
+        success: Success::Created("the key; its text is never shown again", "KeyIssuedView");
     ListKeys: Public Get "/api/v1/keys", Known,
-        "Lists the API keys of the cluster whose admin the caller is; their hashes are never shown", PAGED;
-    RevokeKey: Public Delete "/api/v1/keys/{*name}", Known, "Ends an API key at once", NONE;
+        "Lists the API keys of the cluster whose admin the caller is; their hashes are never shown", PAGED,
+        success: Success::Json("a page of API keys", &["ApiKeyPage"]);
+    RevokeKey: Public Delete "/api/v1/keys/{*name}", Known, "Ends an API key at once", NONE,
+        headers: IDEMPOTENT, success: Success::NoContent;
     ClusterStatus: Public Get "/api/v1/admin/status", Known,
-        "Tells how every member of the cluster does; for admins of the root namespace", NONE;
+        "Tells how every member of the cluster does; for admins of the root namespace", NONE,
+        success: Success::Json("the members", &["ClusterStatusView"]);
     ReadIdentity: Public Get "/api/v1/admin/identity", Known, "Reads what can authenticate a person", READ_ONE;
     WriteIdentity: Public Put "/api/v1/admin/identity", Known,
-        "Changes what can authenticate a person, which becomes a publish request", NONE;
-    ReadStampKeys: Public Get "/api/v1/admin/stamp-keys", Known, "Lists the keys that admission stamps with", READ_ONE;
-    AddStampKey: Public Post "/api/v1/admin/stamp-keys", Known, "Adds a stamp key once another admin agrees", NONE;
-    ChangeMembership: Public Post "/api/v1/admin/membership", Known, "Adds or removes a member of the cluster", NONE;
-    TransferLeader: Public Post "/api/v1/admin/transfer-leader", Known, "Hands the leadership to another node", NONE;
-    TakeSnapshot: Public Post "/api/v1/admin/snapshot", Known, "Takes a snapshot of the node that answers", NONE;
-    TakeBackup: Public Post "/api/v1/admin/backup", Known, "Takes a backup from the node that answers", NONE;
-    ListBackups: Public Get "/api/v1/admin/backups", Known, "Lists the complete backups of the cluster", NONE;
-    Whoami: Public Get "/api/v1/whoami", Known, "Tells who the caller is and which roles they have", NONE;
+        "Changes what can authenticate a person, which becomes a publish request", NONE,
+        headers: IDEMPOTENT, body: Body::Json(&[]), accepted: LOOSENS;
+    ReadStampKeys: Public Get "/api/v1/admin/stamp-keys", Known, "Lists the keys that admission stamps with", READ_ONE,
+        success: Success::Json("the keys", &["StampKeysView"]);
+    AddStampKey: Public Post "/api/v1/admin/stamp-keys", Known, "Adds a stamp key once another admin agrees", NONE,
+        headers: IDEMPOTENT, body: Body::Json(&["StampKey"]),
+        success: Success::Json("it was there already", &["StampKey"]), accepted: LOOSENS;
+    ChangeMembership: Public Post "/api/v1/admin/membership", Known, "Adds or removes a member of the cluster", NONE,
+        body: Body::Json(&["MembershipBody"]),
+        success: Success::Json("what has become of the node", &["MembershipView"]);
+    TransferLeader: Public Post "/api/v1/admin/transfer-leader", Known, "Hands the leadership to another node", NONE,
+        body: Body::Optional("TransferBody"), success: Success::Json("who leads", &["LeaderView"]);
+    TakeSnapshot: Public Post "/api/v1/admin/snapshot", Known, "Takes a snapshot of the node that answers", NONE,
+        success: Success::Json("the snapshot", &["SnapshotView"]);
+    TakeBackup: Public Post "/api/v1/admin/backup", Known, "Takes a backup from the node that answers", NONE,
+        success: Success::Json("the backup", &["BackupView"]);
+    ListBackups: Public Get "/api/v1/admin/backups", Known, "Lists the complete backups of the cluster", NONE,
+        success: Success::Json("the backups", &["BackupsView"]);
+    Whoami: Public Get "/api/v1/whoami", Known, "Tells who the caller is and which roles they have", NONE,
+        success: Success::Json("the caller", &["WhoamiView"]);
     OpenApi: Public Get "/api/v1/openapi.json", Open, "This description", NONE;
-    Health: Public Get "/health", Open, "Tells whether the process works; never depends on a quorum", NONE;
-    Ready: Public Get "/health/ready", Open, "Tells whether this node should be sent requests", READY;
+    Health: Public Get "/health", Open, "Tells whether the process works; never depends on a quorum", NONE,
+        success: Success::Json("it works", &["HealthView"]);
+    Ready: Public Get "/health/ready", Open, "Tells whether this node should be sent requests", READY,
+        success: Success::Json("it works", &["HealthView"]);
     Metrics: Metrics Get "/metrics", Open, "Metrics in the text format of Prometheus", NONE;
     InternalStatus: Internal Get "/internal/v1/status", Courier, "How this node sees the cluster", NONE;
     Initialise: Internal Post "/internal/v1/initialise", Courier, "Bootstraps the cluster, once", NONE;

@@ -1,11 +1,7 @@
 //! Which request headers mean something to each route.
 
+use crate::routes::operation::IDEMPOTENT;
 use crate::routes::{Route, RouteId};
-
-const IDEMPOTENCY: (&str, &str) = (
-    "Idempotency-Key",
-    "names this write: sent again within a day, it is done once and answered the same",
-);
 
 /// What `If-Match` is compared with, where it is.
 pub(super) fn precondition(route: &Route) -> Option<(&'static str, &'static str)> {
@@ -31,7 +27,7 @@ pub(super) fn answered(route: &Route) -> impl Iterator<Item = (&'static str, &'s
     use RouteId as Id;
     let of = |ids: &[RouteId]| ids.contains(&route.id);
     let reads = route.query.iter().any(|parameter| parameter.name == "consistency");
-    let writes = route.id == Id::IssueKey || headers(route.id).contains(&IDEMPOTENCY);
+    let writes = route.id == Id::IssueKey || route.id.operation().headers == IDEMPOTENT;
     let values = of(&[Id::ReadConfig, Id::Effective]);
     let tagged = of(&[Id::EffectiveRoot, Id::ReadDraft, Id::WriteDraft, Id::WriteConfig])
         || of(&[Id::ReadNamespace, Id::WriteNamespace, Id::CreateNamespace])
@@ -70,98 +66,4 @@ pub(super) fn answered(route: &Route) -> impl Iterator<Item = (&'static str, &'s
     headers
         .into_iter()
         .filter_map(|(applies, name, about)| applies.then_some((name, about)))
-}
-
-/// Request headers that mean something to the route, beside [`precondition`] and [`absence`].
-pub(super) fn headers(id: RouteId) -> &'static [(&'static str, &'static str)] {
-    match id {
-        RouteId::ListRoot | RouteId::ReadConfig => &[
-            (
-                "Accept",
-                "application/json (default), application/yaml, text/plain or application/octet-stream",
-            ),
-            (
-                "If-None-Match",
-                "digest in quotes: 304 while the live value still has it",
-            ),
-        ],
-        RouteId::WriteConfig
-        | RouteId::DeleteConfig
-        | RouteId::WriteDraft
-        | RouteId::DeleteDraft
-        | RouteId::WriteNamespace
-        | RouteId::DeleteNamespace
-        | RouteId::WriteSchema
-        | RouteId::OpenPublishRequest
-        | RouteId::DecidePublishRequest
-        | RouteId::RollBack
-        | RouteId::AdminRollBack
-        | RouteId::CreateNamespace
-        | RouteId::DescribeConfig
-        | RouteId::RevokeKey
-        | RouteId::AddStampKey
-        | RouteId::WriteIdentity => &[IDEMPOTENCY],
-        RouteId::AuditRoot | RouteId::Audit | RouteId::AdminAuditRoot | RouteId::AdminAudit => &[(
-            "Accept",
-            "application/json (default): a page; application/x-ndjson or application/jsonl: an export of the whole \
-             chain, oldest first, with stubs for what is not shown",
-        )],
-        RouteId::EffectiveRoot | RouteId::Effective => &[
-            (
-                "Accept",
-                "application/json (default) or application/yaml; of a namespace also text/x-dotenv or \
-                 text/x-java-properties; of a key also text/plain or application/octet-stream",
-            ),
-            (
-                "If-None-Match",
-                "entity tag of the last answer: 304 while it still holds",
-            ),
-        ],
-        RouteId::WatchRoot | RouteId::Watch => {
-            &[("Last-Event-ID", "id of the last event that was seen: go on after it")]
-        }
-        RouteId::ReadPublishRequest
-        | RouteId::ReadDraft
-        | RouteId::DraftsRoot
-        | RouteId::History
-        | RouteId::ListPublishRequests
-        | RouteId::ListNamespaces
-        | RouteId::ReadNamespace
-        | RouteId::ReadSchema
-        | RouteId::VerifyAudit
-        | RouteId::IssueKey
-        | RouteId::ListKeys
-        | RouteId::ClusterStatus
-        | RouteId::ReadIdentity
-        | RouteId::ReadStampKeys
-        | RouteId::ChangeMembership
-        | RouteId::TransferLeader
-        | RouteId::TakeSnapshot
-        | RouteId::TakeBackup
-        | RouteId::ListBackups
-        | RouteId::Whoami
-        | RouteId::OpenApi
-        | RouteId::Health
-        | RouteId::Ready
-        | RouteId::Metrics
-        | RouteId::InternalStatus
-        | RouteId::Initialise
-        | RouteId::ChangeMembers
-        | RouteId::MoveLeader
-        | RouteId::BeginBackup
-        | RouteId::RegisterStampKey
-        | RouteId::StampKeys
-        | RouteId::DeclareNamespace
-        | RouteId::Namespaces
-        | RouteId::NamespaceStanding
-        | RouteId::GovernCluster
-        | RouteId::ClusterStanding
-        | RouteId::Projection
-        | RouteId::Follow
-        | RouteId::ReleaseNamespace
-        | RouteId::SubmitRequest
-        | RouteId::PublishRequests
-        | RouteId::PublishRequest
-        | RouteId::ActOnRequest => &[],
-    }
 }

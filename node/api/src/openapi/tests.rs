@@ -1,0 +1,119 @@
+//! The generated document against the committed one, and against the types that it describes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_core::access::Role;
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::{
+    Channels, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
+    SchemaReference, Workflow,
+};
+use confman_core::principal::Principal;
+use serde_json::{Value, json};
+
+/// Everything that can be set. Names that people choose are ones that stand for something anyway.
+fn settings(schema: SchemaBinding) -> NamespaceSettings {
+    let webhook =
+        json!({"name": "deploy", "url": "https://hooks.example.org", "secret": "deploy", "headers": {"url": "x"}});
+    NamespaceSettings {
+        display_name: Some("Payments".to_owned()),
+        description: Some("Cards".to_owned()),
+        labels: BTreeMap::from([("name".to_owned(), "x".to_owned())]),
+        webhooks: vec![serde_json::from_value(webhook).expect("a target")],
+        governance: Governance {
+            owner: Some("payments@example.com".to_owned()),
+            inherit: true,
+            roles: Role::ALL
+                .map(|role| (role, BTreeSet::from([Principal::user("ada")])))
+                .into(),
+            workflow: Some(Workflow {
+                require_approval: true,
+                min_approvers: 2,
+                publish: Some(PublishMode::Manual),
+                rollback: Some(RollbackMode::Reviewed),
+                channels: Some(Channels {
+                    kubernetes: false,
+                    http: true,
+                }),
+            }),
+            schema: Some(schema),
+            history_retention: Some(HistoryRetention { versions: 20, days: 90 }),
+            goes_with_object: true,
+        },
+    }
+}
+
+/// Names of the members in `value`, and of what schemas call `properties`.
+fn members(value: &Value, of_schemas: bool, found: &mut BTreeSet<String>) {
+    match value {
+        Value::Object(object) => {
+            for (name, value) in object {
+                if !of_schemas {
+                    found.insert(name.clone());
+                } else if let Some(properties) = value.as_object().filter(|_| name == "properties") {
+                    found.extend(properties.keys().cloned());
+                }
+                members(value, of_schemas, found);
+            }
+        }
+        Value::Array(items) => items.iter().for_each(|item| members(item, of_schemas, found)),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+    }
+}
+
+#[test]
+fn the_description_has_every_member_that_can_be_set_and_no_other() {
+    let document: Value = serde_json::from_str(&super::document()).expect("the document is JSON");
+    let shapes = [
+        "NamespaceSettings",
+        "Governance",
+        "Roles",
+        "Workflow",
+        "Channels",
+        "SchemaBinding",
+        "SchemaReference",
+        "HistoryRetention",
+        "WebhookTarget",
+    ];
+    let mut described = BTreeSet::new();
+    for shape in shapes {
+        members(&document["components"]["schemas"][shape], true, &mut described);
+    }
+    let reference = SchemaReference {
+        path: NamespacePath::root(),
+        revision: 1,
+    };
+    let mut set = BTreeSet::new();
+    for schema in [SchemaBinding::Inline("{}".to_owned()), SchemaBinding::Stored(reference)] {
+        let settings = serde_json::to_value(settings(schema)).expect("settings are JSON");
+        members(&settings, false, &mut set);
+    }
+    assert_eq!(described, set);
+}
+
+#[test]
+fn every_schema_and_response_that_is_named_is_there() {
+    let document: serde_json::Value = serde_json::from_str(&super::document()).expect("the document is JSON");
+    let text = document.to_string();
+    for kind in ["schemas", "responses"] {
+        for named in text.split(&format!("#/components/{kind}/")).skip(1) {
+            let name = named.split('"').next().expect("a name");
+            assert!(document["components"][kind][name].is_object(), "{kind}: {name}");
+        }
+    }
+}
+
+/// `CONFMAN_WRITE_GENERATED=1 cargo test -p confman-api openapi` writes it again.
+#[test]
+fn the_committed_document_is_the_generated_one() {
+    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("openapi.json");
+    let generated = super::document();
+    if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
+        std::fs::write(&path, &generated).expect("the document can be written");
+    }
+    let committed = std::fs::read_to_string(&path).unwrap_or_default();
+    assert!(
+        committed == generated,
+        "node/api/openapi.json is not current; run `make generate`"
+    );
+}
