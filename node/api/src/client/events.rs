@@ -1,10 +1,15 @@
-//! Server-sent events out of the bytes of a stream (HTML Living Standard, section 9.2.6).
+//! Server-sent events of one connection after the other.
 
-use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::pin::Pin;
 use std::time::Duration;
 
+use bytes::Bytes;
+use futures::{Stream, StreamExt as _};
+use sse_stream::{Sse, SseByteStream};
+
 /// One event.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Event {
     /// Its own id, where it has one.
     pub(super) id: Option<String>,
@@ -14,67 +19,57 @@ pub(super) struct Event {
     pub(super) data: String,
 }
 
-/// Puts lines together that come in pieces, and events of lines.
-#[derive(Debug, Default)]
-pub(super) struct Parser {
-    line: Vec<u8>,
-    event: Event,
+type Blocks = Pin<Box<dyn Stream<Item = Result<Sse, sse_stream::Error>> + Send + Sync>>;
+
+/// The current connection, and the reconnection delay that outlives it.
+#[derive(Default)]
+pub(super) struct Events {
+    blocks: Option<Blocks>,
     retry: Option<Duration>,
 }
 
-impl Parser {
+impl Events {
     /// How long the node asked to wait before the next connection.
     pub(super) fn retry(&self) -> Option<Duration> {
         self.retry
     }
 
-    /// The connection broke: what was begun on it will not be finished.
-    pub(super) fn forget_unfinished(&mut self) {
-        self.line.clear();
-        self.event = Event::default();
+    /// Reads from a new connection. An unfinished event of the last one is dropped.
+    pub(super) fn connect(&mut self, body: impl Stream<Item = Bytes> + Send + Sync + 'static) {
+        self.blocks = Some(Box::pin(SseByteStream::new(body.map(Ok::<_, Infallible>))));
     }
 
-    /// Adds the events that `bytes` complete to `events`.
-    pub(super) fn feed(&mut self, bytes: &[u8], events: &mut VecDeque<Event>) {
-        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
-            self.line.extend_from_slice(piece);
-            if self.line.last() == Some(&b'\n') {
-                let line = std::mem::take(&mut self.line);
-                let line = String::from_utf8_lossy(&line);
-                self.take_line(line.trim_end_matches(['\n', '\r']), events);
-            }
-        }
+    pub(super) fn disconnect(&mut self) {
+        self.blocks = None;
     }
 
-    fn take_line(&mut self, line: &str, events: &mut VecDeque<Event>) {
-        if line.is_empty() {
-            let event = std::mem::take(&mut self.event);
-            if !event.data.is_empty() {
-                events.push_back(event);
+    /// The next event with data; none if there is no connection or it has ended.
+    pub(super) async fn next(&mut self) -> Option<Event> {
+        while let Some(Ok(block)) = self.blocks.as_mut()?.next().await {
+            self.retry = block.retry.map(Duration::from_millis).or(self.retry);
+            if let Some(data) = block.data.filter(|data| !data.is_empty()) {
+                let (id, name) = (block.id, block.event.unwrap_or_default());
+                return Some(Event { id, name, data });
             }
-            return;
         }
-        let (field, value) = line.split_once(':').unwrap_or((line, ""));
-        let value = value.strip_prefix(' ').unwrap_or(value);
-        match field {
-            "id" => self.event.id = Some(value.to_owned()),
-            "event" => value.clone_into(&mut self.event.name),
-            "data" => {
-                if !self.event.data.is_empty() {
-                    self.event.data.push('\n');
-                }
-                self.event.data.push_str(value);
-            }
-            "retry" => self.retry = value.parse().ok().map(Duration::from_millis),
-            // Comments, which keep the connection alive, and what is not known.
-            _ => {}
-        }
+        self.disconnect();
+        None
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use futures::executor::block_on;
+
     use super::*;
+
+    /// All events of a connection that delivers `text` in pieces of `size` bytes.
+    fn receive(events: &mut Events, text: &'static str, size: usize) -> Vec<Event> {
+        events.connect(futures::stream::iter(
+            text.as_bytes().chunks(size).map(Bytes::from_static),
+        ));
+        std::iter::from_fn(|| block_on(events.next())).collect()
+    }
 
     #[test]
     fn events_are_the_same_however_the_bytes_are_cut() {
@@ -92,21 +87,17 @@ mod tests {
             },
         ];
         for size in 1..=text.len() {
-            let (mut parser, mut events) = (Parser::default(), VecDeque::new());
-            for piece in text.as_bytes().chunks(size) {
-                parser.feed(piece, &mut events);
-            }
-            assert_eq!(Vec::from(events), expected, "pieces of {size}");
-            assert_eq!(parser.retry(), Some(Duration::from_millis(1_500)));
+            let mut events = Events::default();
+            assert_eq!(receive(&mut events, text, size), expected, "pieces of {size}");
+            assert_eq!(events.retry(), Some(Duration::from_millis(1_500)));
         }
     }
 
     #[test]
     fn an_unfinished_event_does_not_leak_into_the_next_connection() {
-        let (mut parser, mut events) = (Parser::default(), VecDeque::new());
-        parser.feed(b"id: 1.0\nevent: values\ndata: {\"key\"", &mut events);
-        parser.forget_unfinished();
-        parser.feed(b"event: ready\ndata: {}\n\n", &mut events);
+        let mut events = Events::default();
+        assert_eq!(receive(&mut events, "id: 1.0\nevent: values\ndata: {\"key\"", 64), []);
+        let events = receive(&mut events, "event: ready\ndata: {}\n\n", 64);
         assert_eq!(events.len(), 1);
         assert_eq!((events[0].id.as_deref(), events[0].data.as_str()), (None, "{}"));
     }

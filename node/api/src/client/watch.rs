@@ -1,20 +1,22 @@
 //! Watching from a client: each change once and in order, over as many connections as it takes.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
+use bytes::Bytes;
 use confman_core::ids::NamespacePath;
+use futures::Stream;
 use reqwest::Response;
 use tokio::time::{sleep, timeout};
 
-use super::events::{Event, Parser};
-use super::public::path;
-use super::transport::{Call, Patience, Transport};
-use super::{Client, ClientError};
 use crate::limits;
 use crate::watch::{
     CLOSED, ChangeKind, ChangeView, ClosedReason, ClosedView, EVENT_STREAM, READY, RESET, ReadyView, ResetView,
 };
+
+use super::events::{Event, Events};
+use super::public::path;
+use super::transport::{Call, Patience, Transport};
+use super::{Client, ClientError};
 
 const LAST_EVENT_ID: &str = "last-event-id";
 /// A stream that is silent for so many heartbeats is dead.
@@ -59,10 +61,8 @@ pub struct Watch {
     last_id: Option<String>,
     /// Said once that it is ready.
     is_ready: bool,
-    stream: Option<Response>,
-    parser: Parser,
-    parsed: VecDeque<Event>,
-    /// Tries since something was heard last.
+    events: Events,
+    /// Connection attempts since the last event.
     tries: u32,
 }
 
@@ -98,9 +98,7 @@ impl Watch {
             call,
             last_id: from,
             is_ready: false,
-            stream: None,
-            parser: Parser::default(),
-            parsed: VecDeque::new(),
+            events: Events::default(),
             tries: 0,
         }
     }
@@ -114,12 +112,13 @@ impl Watch {
     /// watch this (any more), or what was asked for is not valid.
     pub async fn next(&mut self) -> Result<Watched, ClientError> {
         loop {
-            while let Some(event) = self.parsed.pop_front() {
+            while let Some(event) = self.events.next().await {
+                self.tries = 0;
                 if let Some(watched) = self.take(event)? {
                     return Ok(watched);
                 }
             }
-            self.listen().await?;
+            self.connect().await?;
         }
     }
 
@@ -140,7 +139,7 @@ impl Watch {
                 | ClosedReason::Unauthorized
                 | ClosedReason::Stopping
                 | ClosedReason::Failed => {
-                    self.stream = None;
+                    self.events.disconnect();
                     // It works, and would end the next one as soon.
                     self.tries = self.tries.max(1);
                 }
@@ -159,36 +158,18 @@ impl Watch {
         Ok(watched)
     }
 
-    /// Reads what the stream has next, and connects first if there is none.
-    async fn listen(&mut self) -> Result<(), ClientError> {
-        let Some(stream) = &mut self.stream else {
-            return self.connect().await;
-        };
-        let silence = limits::HEARTBEAT.time() * SILENT_BEATS;
-        match timeout(silence, stream.chunk()).await {
-            Ok(Ok(Some(bytes))) => {
-                self.tries = 0;
-                self.parser.feed(&bytes, &mut self.parsed);
-            }
-            Ok(Ok(None) | Err(_)) | Err(_) => self.stream = None,
-        }
-        Ok(())
-    }
-
     async fn connect(&mut self) -> Result<(), ClientError> {
         if self.tries > 0 {
-            let pause = self.parser.retry().unwrap_or(PAUSE);
+            let pause = self.events.retry().unwrap_or(PAUSE);
             sleep((pause * 2_u32.saturating_pow(self.tries.min(8) - 1)).min(LONGEST_PAUSE)).await;
         }
         self.tries = self.tries.saturating_add(1);
-        // Half an event of the last connection is not continued by this one.
-        self.parser.forget_unfinished();
         self.call.headers.retain(|(name, _)| *name != LAST_EVENT_ID);
         let last_id = self.last_id.iter().map(|id| (LAST_EVENT_ID, id.clone()));
         self.call.headers.extend(last_id);
         match self.transport.send(&self.call).await {
             Ok(response) => {
-                self.stream = Some(response);
+                self.events.connect(chunks(response));
                 Ok(())
             }
             Err(error) if error.is_transient() => Ok(()),
@@ -200,4 +181,13 @@ impl Watch {
 fn read<'e, T: serde::Deserialize<'e>>(event: &'e Event) -> Result<T, ClientError> {
     let unreadable = |error| ClientError::Unreadable(format!("an event {}: {error}", event.name));
     serde_json::from_str(&event.data).map_err(unreadable)
+}
+
+/// The body, until it ends, breaks or falls silent. Heartbeats are comments, which the decoder drops, so the timeout is here.
+fn chunks(response: Response) -> impl Stream<Item = Bytes> {
+    futures::stream::unfold(response, |mut response| async {
+        let silence = limits::HEARTBEAT.time() * SILENT_BEATS;
+        let chunk = timeout(silence, response.chunk()).await.ok()?.ok()??;
+        Some((chunk, response))
+    })
 }
