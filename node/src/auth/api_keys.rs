@@ -181,16 +181,7 @@ pub fn digest_of(text: &str) -> Digest {
 pub fn generate(environment: &str) -> Result<String, getrandom::Error> {
     let mut bytes = [0; RANDOM_BYTES];
     getrandom::fill(&mut bytes)?;
-    let mut key = format!("confman_{environment}_");
-    for byte in bytes {
-        key.push(hex_digit(byte >> 4));
-        key.push(hex_digit(byte & 15));
-    }
-    Ok(key)
-}
-
-fn hex_digit(value: u8) -> char {
-    char::from_digit(u32::from(value), 16).unwrap_or('0')
+    Ok(format!("confman_{environment}_{}", hex::encode(bytes)))
 }
 
 #[cfg(test)]

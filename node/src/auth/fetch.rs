@@ -1,18 +1,17 @@
 //! One bounded GET over https, for the public keys of issuers. Redirects are not followed.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::header::{ACCEPT, HOST};
-use http::{Request, StatusCode, Uri};
-use http_body_util::{BodyExt as _, Empty, Limited};
-use hyper_util::rt::TokioIo;
+use confman_core::causes::with_causes;
+use http::StatusCode;
+use http::header::ACCEPT;
+use reqwest::redirect::Policy;
+use reqwest::{Client, Url};
+use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
-use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
 
 /// From the name to the last byte.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -61,7 +60,7 @@ pub(super) enum FetchError {
 }
 
 /// Trusts the certificates in `ca_pem`, or without them those that this machine trusts.
-pub(super) fn client(ca_pem: Option<&str>) -> Result<Arc<ClientConfig>, FetchError> {
+pub(super) fn client(ca_pem: Option<&str>) -> Result<ClientConfig, FetchError> {
     let mut roots = RootCertStore::empty();
     let failed = |error: &dyn std::fmt::Display| FetchError::Ca(error.to_string());
     match ca_pem {
@@ -79,69 +78,82 @@ pub(super) fn client(ca_pem: Option<&str>) -> Result<Arc<ClientConfig>, FetchErr
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(|error| failed(&error))?;
-    Ok(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()))
+    Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
-/// The text at `url`.
-pub(super) async fn get(url: &str, tls: &Arc<ClientConfig>) -> Result<String, FetchError> {
-    let slow = || FetchError::Slow { url: url.to_owned() };
-    tokio::time::timeout(TIMEOUT, exchange(url, tls))
-        .await
-        .unwrap_or_else(|_| Err(slow()))
-}
-
-async fn exchange(url: &str, tls: &Arc<ClientConfig>) -> Result<String, FetchError> {
-    let no_url = || FetchError::Url(url.to_owned());
-    let uri: Uri = url.parse().map_err(|_| no_url())?;
-    let (Some("https"), Some(authority)) = (uri.scheme_str(), uri.authority()) else {
-        return Err(no_url());
-    };
-    let host = authority
-        .host()
-        .trim_start_matches('[')
-        .trim_end_matches(']')
-        .to_owned();
-    let name = ServerName::try_from(host.clone()).map_err(|_| no_url())?;
-    let unreachable = |reason: &dyn std::fmt::Display| FetchError::Unreachable {
-        url: url.to_owned(),
-        reason: reason.to_string(),
-    };
-    let port = authority.port_u16().unwrap_or(443);
-    let stream = TcpStream::connect((host.as_str(), port)).await;
-    let stream = stream.map_err(|error| unreachable(&error))?;
-    let stream = TlsConnector::from(Arc::clone(tls)).connect(name, stream).await;
-    let stream = stream.map_err(|error| unreachable(&error))?;
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
-        .await
-        .map_err(|error| unreachable(&error))?;
-    let path = uri.path_and_query().map_or("/", |path| path.as_str());
-    let request = Request::get(path)
-        .header(HOST, authority.as_str())
-        .header(ACCEPT, "application/json")
-        .body(Empty::<Bytes>::new())
-        .map_err(|_| no_url())?;
-    let talk = async {
-        let response = sender
-            .send_request(request)
-            .await
-            .map_err(|error| unreachable(&error))?;
-        if response.status() != StatusCode::OK {
-            return Err(FetchError::Status {
-                url: url.to_owned(),
-                status: response.status(),
-            });
+/// The text at `url`. `HTTPS_PROXY` and `NO_PROXY` apply, except to loopback addresses.
+pub(super) async fn get(url: &str, tls: &ClientConfig) -> Result<String, FetchError> {
+    let parsed = Url::parse(url).ok().filter(|parsed| parsed.scheme() == "https");
+    let parsed = parsed.ok_or_else(|| FetchError::Url(url.to_owned()))?;
+    let failed = |error: reqwest::Error| {
+        let url = url.to_owned();
+        if error.is_timeout() {
+            return FetchError::Slow { url };
         }
-        let rubbish = |reason: String| FetchError::Rubbish {
-            url: url.to_owned(),
-            reason,
-        };
-        let body = Limited::new(response.into_body(), MAX_BYTES).collect().await;
-        let body = body.map_err(|error| rubbish(error.to_string()))?.to_bytes();
-        String::from_utf8(body.to_vec()).map_err(|_| rubbish("it is no text".to_owned()))
+        let reason = with_causes(&error.without_url());
+        FetchError::Unreachable { url, reason }
     };
-    // The connection makes progress only while it is polled too; it ends with the sender at the latest.
-    tokio::select! {
-        answer = talk => answer,
-        Err(error) = connection => Err(unreachable(&error)),
+    let rubbish = |reason: &str| FetchError::Rubbish {
+        url: url.to_owned(),
+        reason: reason.to_owned(),
+    };
+    let mut client = Client::builder()
+        .tls_backend_preconfigured(tls.clone())
+        .http1_only()
+        .redirect(Policy::none())
+        .timeout(TIMEOUT);
+    if parsed.host_str().is_some_and(is_loopback) {
+        client = client.no_proxy();
+    }
+    let request = client.build().map_err(failed)?.get(parsed);
+    let response = request.header(ACCEPT, "application/json").send().await;
+    let mut response = response.map_err(failed)?;
+    if response.status() != StatusCode::OK {
+        let (url, status) = (url.to_owned(), response.status());
+        return Err(FetchError::Status { url, status });
+    }
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(failed)? {
+        if body.len() + chunk.len() > MAX_BYTES {
+            return Err(rubbish("length limit exceeded"));
+        }
+        body.extend_from_slice(&chunk);
+    }
+    String::from_utf8(body).map_err(|_| rubbish("it is no text"))
+}
+
+fn is_loopback(host: &str) -> bool {
+    let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
+    host == "localhost" || address.is_ok_and(|address| address.is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_oidc_testing::{Mood, Server};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn redirects_large_documents_and_plain_http_are_refused() {
+        let server = Server::start(&[]).await;
+        let tls = client(Some(&server.ca_pem)).expect("a CA");
+        let url = format!("{}/keys", server.url());
+        assert_eq!(get(&url, &tls).await.expect("the keys"), r#"{"keys":[]}"#);
+        let plain = get(&url.replace("https", "http"), &tls).await;
+        assert!(matches!(plain, Err(FetchError::Url(_))), "{plain:?}");
+        server.set_mood(Mood::Endless);
+        assert!(matches!(get(&url, &tls).await, Err(FetchError::Rubbish { .. })));
+        server.set_mood(Mood::Redirecting);
+        let moved = get(&url, &tls).await;
+        assert!(
+            matches!(
+                moved,
+                Err(FetchError::Status {
+                    status: StatusCode::FOUND,
+                    ..
+                })
+            ),
+            "{moved:?}"
+        );
     }
 }

@@ -213,7 +213,7 @@ impl TrustedIssuer {
     }
 
     /// Where the issuer says that its keys are (`OpenID` Connect Discovery 1.0).
-    async fn discover(&self, tls: &Arc<rustls::ClientConfig>) -> Result<String, FetchError> {
+    async fn discover(&self, tls: &rustls::ClientConfig) -> Result<String, FetchError> {
         let issuer = &self.settings.url;
         let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
         let text = fetch::get(&url, tls).await?;

@@ -1,12 +1,15 @@
 //! Signed tokens in compact form (RFC 7515), and the public keys that verify them (RFC 7517). Which signatures are possible
 //! at all is a closed list of public-key algorithms: there is neither `none` nor a shared secret to confuse one with.
 
+use std::ops::RangeInclusive;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use confman_api::limits;
-use confman_core::digest::canonical_json_text;
 use confman_core::identity::SigningAlgorithm;
-use ring::signature::{self, RsaPublicKeyComponents, UnparsedPublicKey};
+use confman_core::value::canonical_json_text;
+use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, KeyAlgorithm, PublicKeyUse};
+use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey, crypto};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -16,6 +19,8 @@ const MAX_KEYS: usize = 64;
 const MAX_TRIES: usize = 8;
 /// Longest id of a key in bytes.
 const MAX_KEY_ID_BYTES: usize = 256;
+/// RSA moduli of 2048 to 8192 bits; `jsonwebtoken` alone would accept 1024.
+const RSA_MODULUS_BYTES: RangeInclusive<usize> = 256..=1024;
 
 /// Why a token is not accepted, before anything it says is looked at.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -43,7 +48,7 @@ pub struct Token<'t> {
     algorithm: SigningAlgorithm,
     key_id: Option<String>,
     signed: &'t str,
-    signature: Vec<u8>,
+    signature: &'t str,
     claims: Map<String, Value>,
 }
 
@@ -74,11 +79,13 @@ impl<'t> Token<'t> {
         if header.kid.as_ref().is_some_and(|id| id.len() > MAX_KEY_ID_BYTES) {
             return Err(JwsError::Malformed("the id of its key is too long"));
         }
+        let algorithm = serde_json::from_value(Value::String(header.alg)).map_err(|_| JwsError::Algorithm)?;
+        bytes(signature)?;
         Ok(Self {
-            algorithm: algorithm(&header.alg).ok_or(JwsError::Algorithm)?,
+            algorithm,
             key_id: header.kid,
             signed,
-            signature: bytes(signature)?,
+            signature,
             claims: json(payload)?,
         })
     }
@@ -100,22 +107,33 @@ impl<'t> Token<'t> {
         if named.is_empty() {
             return Err(JwsError::UnknownKey);
         }
-        let fitting: Vec<_> = named.into_iter().filter(|key| key.fits(self.algorithm)).collect();
+        let algorithm = algorithm(self.algorithm);
+        let fitting: Vec<_> = named.into_iter().filter(|key| key.fits(algorithm)).collect();
         if fitting.is_empty() {
             return Err(JwsError::Algorithm);
         }
         let message = self.signed.as_bytes();
-        let verifies = |key: &&PublicKey| key.material.verifies(self.algorithm, message, &self.signature);
-        if fitting.iter().copied().take(MAX_TRIES).any(|key| verifies(&key)) {
+        let verifies = |key| crypto::verify(self.signature, message, key, algorithm).unwrap_or(false);
+        let tried = fitting.into_iter().take(MAX_TRIES);
+        if tried.filter_map(|key| key.key.as_ref()).any(verifies) {
             return Ok(&self.claims);
         }
         Err(JwsError::Signature)
     }
 }
 
-/// The name of an algorithm, exactly as registered; what is not in the list does not exist.
-fn algorithm(name: &str) -> Option<SigningAlgorithm> {
-    serde_json::from_value(Value::String(name.to_owned())).ok()
+const fn algorithm(algorithm: SigningAlgorithm) -> Algorithm {
+    match algorithm {
+        SigningAlgorithm::Rs256 => Algorithm::RS256,
+        SigningAlgorithm::Rs384 => Algorithm::RS384,
+        SigningAlgorithm::Rs512 => Algorithm::RS512,
+        SigningAlgorithm::Ps256 => Algorithm::PS256,
+        SigningAlgorithm::Ps384 => Algorithm::PS384,
+        SigningAlgorithm::Ps512 => Algorithm::PS512,
+        SigningAlgorithm::Es256 => Algorithm::ES256,
+        SigningAlgorithm::Es384 => Algorithm::ES384,
+        SigningAlgorithm::EdDsa => Algorithm::EdDSA,
+    }
 }
 
 fn bytes(part: &str) -> Result<Vec<u8>, JwsError> {
@@ -143,17 +161,12 @@ pub struct KeySet {
 #[derive(Debug)]
 struct PublicKey {
     id: Option<String>,
+    /// What its type and curve are for.
+    algorithms: &'static [Algorithm],
     /// The only algorithm the key is for, where the set says so.
-    only: Option<String>,
-    material: Material,
-}
-
-#[derive(Debug)]
-enum Material {
-    Rsa { modulus: Vec<u8>, exponent: Vec<u8> },
-    P256(Vec<u8>),
-    P384(Vec<u8>),
-    Ed25519(Vec<u8>),
+    only: Option<KeyAlgorithm>,
+    /// None if its length is wrong: then it verifies nothing.
+    key: Option<DecodingKey>,
 }
 
 /// A text that is no set of keys.
@@ -164,19 +177,6 @@ pub struct KeySetError;
 #[derive(Deserialize)]
 struct Jwks {
     keys: Vec<Value>,
-}
-
-#[derive(Deserialize)]
-struct Jwk {
-    kty: String,
-    kid: Option<String>,
-    alg: Option<String>,
-    r#use: Option<String>,
-    crv: Option<String>,
-    n: Option<String>,
-    e: Option<String>,
-    x: Option<String>,
-    y: Option<String>,
 }
 
 impl KeySet {
@@ -191,91 +191,133 @@ impl KeySet {
     }
 }
 
-fn public_key(value: Value) -> Option<PublicKey> {
+fn public_key(mut value: Value) -> Option<PublicKey> {
+    // Members that are not used must not make a key unreadable.
+    value
+        .as_object_mut()?
+        .retain(|name, _| name != "key_ops" && !name.starts_with("x5"));
     let jwk: Jwk = serde_json::from_value(value).ok()?;
-    if jwk.r#use.as_deref().is_some_and(|usage| usage != "sig") {
+    if !matches!(jwk.common.public_key_use, None | Some(PublicKeyUse::Signature)) {
         return None;
     }
-    let part = |part: &Option<String>| bytes(part.as_deref()?).ok();
-    let material = match (jwk.kty.as_str(), jwk.crv.as_deref()) {
-        ("RSA", _) => Material::Rsa {
-            modulus: without_leading_zeros(part(&jwk.n)?),
-            exponent: without_leading_zeros(part(&jwk.e)?),
+    let length = |part: &str| bytes(part).ok().map(|bytes| bytes.len());
+    let (algorithms, key): (&[Algorithm], _) = match &jwk.algorithm {
+        AlgorithmParameters::RSA(rsa) => {
+            let (modulus, exponent) = (unsigned(&rsa.n)?, unsigned(&rsa.e)?);
+            let is_sound = RSA_MODULUS_BYTES.contains(&modulus.len()) && !exponent.is_empty();
+            let key = is_sound.then(|| DecodingKey::from_rsa_raw_components(&modulus, &exponent));
+            (AlgorithmFamily::Rsa.algorithms(), key)
+        }
+        AlgorithmParameters::EllipticCurve(point) => match (&point.curve, length(&point.x)?, length(&point.y)?) {
+            (EllipticCurve::P256, 32, 32) => (&[Algorithm::ES256], DecodingKey::from_jwk(&jwk).ok()),
+            (EllipticCurve::P384, 48, 48) => (&[Algorithm::ES384], DecodingKey::from_jwk(&jwk).ok()),
+            _ => return None,
         },
-        ("EC", Some("P-256")) => Material::P256(point(&part(&jwk.x)?, &part(&jwk.y)?, 32)?),
-        ("EC", Some("P-384")) => Material::P384(point(&part(&jwk.x)?, &part(&jwk.y)?, 48)?),
-        ("OKP", Some("Ed25519")) => Material::Ed25519(part(&jwk.x)?),
-        _ => return None,
+        AlgorithmParameters::OctetKeyPair(pair) if pair.curve == EllipticCurve::Ed25519 => {
+            // `jsonwebtoken` panics on a shorter key and truncates a longer one.
+            let is_sound = length(&pair.x)? == 32;
+            (
+                &[Algorithm::EdDSA],
+                DecodingKey::from_jwk(&jwk).ok().filter(|_| is_sound),
+            )
+        }
+        AlgorithmParameters::OctetKeyPair(_) | AlgorithmParameters::OctetKey(_) | AlgorithmParameters::Other(_) | _ => {
+            return None;
+        }
     };
     Some(PublicKey {
-        id: jwk.kid,
-        only: jwk.alg,
-        material,
+        id: jwk.common.key_id,
+        algorithms,
+        only: jwk.common.key_algorithm,
+        key,
     })
 }
 
-fn without_leading_zeros(bytes: Vec<u8>) -> Vec<u8> {
-    bytes.into_iter().skip_while(|byte| *byte == 0).collect()
-}
-
-/// An uncompressed point (SEC 1, section 2.3.3).
-fn point(x: &[u8], y: &[u8], size: usize) -> Option<Vec<u8>> {
-    (x.len() == size && y.len() == size).then(|| [&[4], x, y].concat())
+/// A big-endian number without leading zeros.
+fn unsigned(part: &str) -> Option<Vec<u8>> {
+    Some(bytes(part).ok()?.into_iter().skip_while(|byte| *byte == 0).collect())
 }
 
 impl PublicKey {
-    fn fits(&self, algorithm: SigningAlgorithm) -> bool {
-        let meant = self
-            .only
-            .as_deref()
-            .is_none_or(|only| self::algorithm(only) == Some(algorithm));
-        meant && self.material.fits(algorithm)
+    fn fits(&self, algorithm: Algorithm) -> bool {
+        self.algorithms.contains(&algorithm) && self.only.is_none_or(|only| only == algorithm.into())
     }
 }
 
-impl Material {
-    fn fits(&self, algorithm: SigningAlgorithm) -> bool {
-        match algorithm {
-            SigningAlgorithm::Rs256
-            | SigningAlgorithm::Rs384
-            | SigningAlgorithm::Rs512
-            | SigningAlgorithm::Ps256
-            | SigningAlgorithm::Ps384
-            | SigningAlgorithm::Ps512 => matches!(self, Self::Rsa { .. }),
-            SigningAlgorithm::Es256 => matches!(self, Self::P256(_)),
-            SigningAlgorithm::Es384 => matches!(self, Self::P384(_)),
-            SigningAlgorithm::EdDsa => matches!(self, Self::Ed25519(_)),
-        }
+#[cfg(test)]
+mod tests {
+    use confman_oidc_testing::Signer;
+    use serde_json::json;
+
+    use super::*;
+
+    fn verify(token: &str, jwk: &Value) -> Result<(), JwsError> {
+        let keys = KeySet::parse(&json!({"keys": [jwk]}).to_string()).expect("a key set");
+        let token = Token::parse(token)?;
+        token.verify(&[token.algorithm], &keys).map(drop)
     }
 
-    fn verifies(&self, algorithm: SigningAlgorithm, message: &[u8], signed: &[u8]) -> bool {
-        let raw = |how: &'static dyn signature::VerificationAlgorithm, key: &[u8]| {
-            UnparsedPublicKey::new(how, key).verify(message, signed).is_ok()
-        };
-        match self {
-            Self::Rsa { modulus, exponent } => {
-                let key = RsaPublicKeyComponents {
-                    n: modulus,
-                    e: exponent,
-                };
-                rsa(algorithm).is_some_and(|how| key.verify(how, message, signed).is_ok())
+    #[test]
+    fn every_algorithm_accepts_its_signature_and_no_other() {
+        for algorithm in [
+            "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA",
+        ] {
+            let signer = Signer::new(algorithm, "one");
+            let (token, other) = (
+                signer.token(&json!({"sub": "ada"})),
+                signer.token(&json!({"sub": "root"})),
+            );
+            assert_eq!(verify(&token, &signer.jwk()), Ok(()), "{algorithm}");
+            let signature = token.rsplit_once('.').expect("parts").1;
+            let message = other.rsplit_once('.').expect("parts").0;
+            for signature in [signature, "", "AAAA"] {
+                let verified = verify(&format!("{message}.{signature}"), &signer.jwk());
+                assert_eq!(verified, Err(JwsError::Signature), "{algorithm}");
             }
-            Self::P256(key) => algorithm == SigningAlgorithm::Es256 && raw(&signature::ECDSA_P256_SHA256_FIXED, key),
-            Self::P384(key) => algorithm == SigningAlgorithm::Es384 && raw(&signature::ECDSA_P384_SHA384_FIXED, key),
-            Self::Ed25519(key) => algorithm == SigningAlgorithm::EdDsa && raw(&signature::ED25519, key),
         }
     }
-}
 
-/// Each asks for a modulus of 2048 bits or more.
-fn rsa(algorithm: SigningAlgorithm) -> Option<&'static signature::RsaParameters> {
-    match algorithm {
-        SigningAlgorithm::Rs256 => Some(&signature::RSA_PKCS1_2048_8192_SHA256),
-        SigningAlgorithm::Rs384 => Some(&signature::RSA_PKCS1_2048_8192_SHA384),
-        SigningAlgorithm::Rs512 => Some(&signature::RSA_PKCS1_2048_8192_SHA512),
-        SigningAlgorithm::Ps256 => Some(&signature::RSA_PSS_2048_8192_SHA256),
-        SigningAlgorithm::Ps384 => Some(&signature::RSA_PSS_2048_8192_SHA384),
-        SigningAlgorithm::Ps512 => Some(&signature::RSA_PSS_2048_8192_SHA512),
-        SigningAlgorithm::Es256 | SigningAlgorithm::Es384 | SigningAlgorithm::EdDsa => None,
+    #[test]
+    fn a_key_is_used_only_with_the_algorithm_that_it_names() {
+        let signer = Signer::new("PS256", "one");
+        let mut jwk = signer.jwk();
+        jwk["alg"] = json!("RS256");
+        assert_eq!(verify(&signer.token(&json!({})), &jwk), Err(JwsError::Algorithm));
+    }
+
+    #[test]
+    fn leading_zeros_and_malformed_unused_members_are_tolerated() {
+        let signer = Signer::rs256("one");
+        let mut jwk = signer.jwk();
+        let modulus = bytes(jwk["n"].as_str().expect("text")).expect("base64url");
+        jwk["n"] = json!(URL_SAFE_NO_PAD.encode([vec![0], modulus].concat()));
+        jwk["x5c"] = json!("not a list");
+        assert_eq!(verify(&signer.token(&json!({})), &jwk), Ok(()));
+    }
+
+    #[test]
+    fn a_correct_signature_by_an_rsa_key_of_1024_bits_is_refused() {
+        let modulus = "opHSXXXGJdjt3-su_1BwWcHC1KlGRWMneBwdap-AAe_ju8iqQbKiGt3srHr2Pb9s0vQW36N-YhPtZDS5dN60E93Lv9\
+            xJExKILOHPaSxlTLibrexYH6gNuudJER_aAJk9r0IiiWJwHHyqceRwnVYVUBTNM2tl06PtevE56sB8_TU";
+        let token = "eyJhbGciOiJSUzI1NiJ9.e30.AZ05u8RxzmN6UAnPZv8_bdMx08u6xe1DP9w0xjOspV9zZyaARx10CUk5Q29M-RJMI\
+            BBhjlKYX18fOBxiq06yB4WjJNMm-qpgzhWQZ_oQQMSpQaQcdxM0326POnqj7n8Lj2TBFxtPTZGOi1N1oICkFgsky-W\
+            yMFx2d-7EijvqBpA";
+        let (message, signature) = token.rsplit_once('.').expect("parts");
+        let key = DecodingKey::from_rsa_components(modulus, "AQAB").expect("a key");
+        assert!(crypto::verify(signature, message.as_bytes(), &key, Algorithm::RS256).expect("an RSA key"));
+        let jwk = json!({"kty": "RSA", "n": modulus, "e": "AQAB"});
+        assert_eq!(verify(token, &jwk), Err(JwsError::Signature));
+    }
+
+    #[test]
+    fn an_ed25519_key_of_another_length_verifies_nothing() {
+        let signer = Signer::new("EdDSA", "one");
+        for length in [0, 31, 33] {
+            let mut jwk = signer.jwk();
+            let mut key = bytes(jwk["x"].as_str().expect("text")).expect("base64url");
+            key.resize(length, 0);
+            jwk["x"] = json!(URL_SAFE_NO_PAD.encode(key));
+            assert_eq!(verify(&signer.token(&json!({})), &jwk), Err(JwsError::Signature));
+        }
     }
 }

@@ -17,9 +17,6 @@ mod hostile;
 mod http;
 mod hung_disks;
 mod identity;
-#[expect(dead_code, reason = "the tests of issuers need more of it")]
-#[path = "../../src/auth/issuers/server.rs"]
-mod issuer;
 mod keys;
 mod login;
 mod logs;

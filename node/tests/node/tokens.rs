@@ -4,12 +4,12 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use confman_api::problem::ProblemType;
 use confman_core::identity::Identity;
+use confman_oidc_testing::{Mood, Server, Signer};
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
 use crate::http::{Answer, Call};
-use crate::issuer::{Mood, Server, Signer};
 use crate::wait::eventually;
 
 async fn whoami(cluster: &Cluster, token: &str) -> Answer {

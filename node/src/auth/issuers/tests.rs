@@ -1,12 +1,9 @@
 //! Tests of [`super`] against a real issuer.
 
-#[path = "server.rs"]
-mod server;
-
 use confman_core::principal::Principal;
+use confman_oidc_testing::{Mood, Server, Signer};
 use serde_json::json;
 
-use self::server::{Mood, Server, Signer};
 use super::*;
 use crate::auth::service_accounts::tests::mounted;
 use crate::time::now;

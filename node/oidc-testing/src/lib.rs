@@ -1,6 +1,12 @@
 //! An issuer under the control of a test: a real https server that signs tokens, rotates its keys, goes away, answers
 //! rubbish, or is slow.
 
+#![expect(
+    missing_docs,
+    clippy::missing_panics_doc,
+    reason = "test support: a panic is how a test fails"
+)]
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
@@ -11,60 +17,82 @@ use confman_core::identity::{Issuer, IssuerKeys, IssuerSubjects, SigningAlgorith
 use parking_lot::Mutex;
 use rcgen::{CertificateParams, KeyPair, SanType};
 use ring::rand::SystemRandom;
-use ring::signature::{self, EcdsaKeyPair, KeyPair as _, RsaKeyPair};
+use ring::signature::{self, EcdsaKeyPair, Ed25519KeyPair, KeyPair as _, RsaEncoding, RsaKeyPair};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
-/// A key that signs tokens.
-pub(super) enum Signer {
-    Es256(String, Box<EcdsaKeyPair>),
-    Rs256(String, Box<RsaKeyPair>),
+/// A key that signs tokens. It uses `ring`, so signer and verifier are independent implementations.
+pub struct Signer {
+    id: String,
+    algorithm: &'static str,
+    key: Box<Key>,
+}
+
+enum Key {
+    Ecdsa(EcdsaKeyPair),
+    Ed25519(Ed25519KeyPair),
+    Rsa(RsaKeyPair, &'static dyn RsaEncoding),
 }
 
 impl Signer {
-    pub(super) fn es256(id: &str) -> Self {
-        let how = &signature::ECDSA_P256_SHA256_FIXED_SIGNING;
+    /// A new key for the JWS `algorithm`. The RSA key is always the same: making one takes long.
+    pub fn new(algorithm: &'static str, id: &str) -> Self {
         let random = SystemRandom::new();
-        let pkcs8 = EcdsaKeyPair::generate_pkcs8(how, &random).expect("a key can be made");
-        let key = EcdsaKeyPair::from_pkcs8(how, pkcs8.as_ref(), &random).expect("the key is good");
-        Self::Es256(id.to_owned(), Box::new(key))
-    }
-
-    /// Always the same key: making one takes long.
-    pub(super) fn rs256(id: &str) -> Self {
-        let text: String = include_str!("../../../testdata/issuer-rsa-key.base64")
-            .split_whitespace()
-            .collect();
-        let der = STANDARD.decode(text).expect("base64");
-        let key = RsaKeyPair::from_der(&der).expect("the key is good");
-        Self::Rs256(id.to_owned(), Box::new(key))
-    }
-
-    pub(super) fn id(&self) -> &str {
-        match self {
-            Self::Es256(id, _) | Self::Rs256(id, _) => id,
+        let ecdsa = |how| {
+            let pkcs8 = EcdsaKeyPair::generate_pkcs8(how, &random).expect("a key can be made");
+            Key::Ecdsa(EcdsaKeyPair::from_pkcs8(how, pkcs8.as_ref(), &random).expect("the key is good"))
+        };
+        let rsa = |how: &'static dyn RsaEncoding| {
+            let text: String = include_str!("../rsa-key.base64").split_whitespace().collect();
+            let der = STANDARD.decode(text).expect("base64");
+            Key::Rsa(RsaKeyPair::from_der(&der).expect("the key is good"), how)
+        };
+        let key = match algorithm {
+            "RS256" => rsa(&signature::RSA_PKCS1_SHA256),
+            "RS384" => rsa(&signature::RSA_PKCS1_SHA384),
+            "RS512" => rsa(&signature::RSA_PKCS1_SHA512),
+            "PS256" => rsa(&signature::RSA_PSS_SHA256),
+            "PS384" => rsa(&signature::RSA_PSS_SHA384),
+            "PS512" => rsa(&signature::RSA_PSS_SHA512),
+            "ES256" => ecdsa(&signature::ECDSA_P256_SHA256_FIXED_SIGNING),
+            "ES384" => ecdsa(&signature::ECDSA_P384_SHA384_FIXED_SIGNING),
+            "EdDSA" => {
+                let pkcs8 = Ed25519KeyPair::generate_pkcs8(&random).expect("a key can be made");
+                Key::Ed25519(Ed25519KeyPair::from_pkcs8(pkcs8.as_ref()).expect("the key is good"))
+            }
+            other => unreachable!("{other} is not a supported algorithm"),
+        };
+        Self {
+            id: id.to_owned(),
+            algorithm,
+            key: Box::new(key),
         }
     }
 
-    fn algorithm(&self) -> &'static str {
-        match self {
-            Self::Es256(..) => "ES256",
-            Self::Rs256(..) => "RS256",
-        }
+    pub fn es256(id: &str) -> Self {
+        Self::new("ES256", id)
+    }
+
+    pub fn rs256(id: &str) -> Self {
+        Self::new("RS256", id)
     }
 
     /// As a JWKS has it.
-    pub(super) fn jwk(&self) -> Value {
-        let encode = |bytes: &[u8]| URL_SAFE_NO_PAD.encode(bytes);
-        match self {
-            Self::Es256(id, key) => {
-                let point = key.public_key().as_ref();
-                json!({"kty": "EC", "crv": "P-256", "kid": id, "use": "sig", "alg": "ES256",
-                       "x": encode(&point[1..33]), "y": encode(&point[33..])})
+    pub fn jwk(&self) -> Value {
+        let (id, encode) = (&self.id, |bytes: &[u8]| URL_SAFE_NO_PAD.encode(bytes));
+        match &*self.key {
+            Key::Ecdsa(key) => {
+                let point = &key.public_key().as_ref()[1..];
+                let (x, y) = point.split_at(point.len() / 2);
+                json!({"kty": "EC", "crv": format!("P-{}", x.len() * 8), "kid": id, "use": "sig", "alg": self.algorithm,
+                       "x": encode(x), "y": encode(y)})
             }
-            Self::Rs256(id, key) => {
+            Key::Ed25519(key) => {
+                json!({"kty": "OKP", "crv": "Ed25519", "kid": id, "x": encode(key.public_key().as_ref())})
+            }
+            Key::Rsa(key, _) => {
                 let public = signature::RsaPublicKeyComponents::<Vec<u8>>::from(key.public());
                 json!({"kty": "RSA", "kid": id, "use": "sig", "n": encode(&public.n), "e": encode(&public.e)})
             }
@@ -72,24 +100,24 @@ impl Signer {
     }
 
     /// A signed token with the header that belongs to the key.
-    pub(super) fn token(&self, claims: &Value) -> String {
-        let header = json!({"alg": self.algorithm(), "kid": self.id(), "typ": "JWT"});
+    pub fn token(&self, claims: &Value) -> String {
+        let header = json!({"alg": self.algorithm, "kid": self.id, "typ": "JWT"});
         self.sign(&header.to_string(), &claims.to_string())
     }
 
     /// Signs whatever header and claims are given.
-    pub(super) fn sign(&self, header: &str, claims: &str) -> String {
+    pub fn sign(&self, header: &str, claims: &str) -> String {
         let message = format!("{}.{}", URL_SAFE_NO_PAD.encode(header), URL_SAFE_NO_PAD.encode(claims));
         let random = SystemRandom::new();
-        let signed = match self {
-            Self::Es256(_, key) => {
+        let signed = match &*self.key {
+            Key::Ecdsa(key) => {
                 let signed = key.sign(&random, message.as_bytes()).expect("it can sign");
                 signed.as_ref().to_vec()
             }
-            Self::Rs256(_, key) => {
+            Key::Ed25519(key) => key.sign(message.as_bytes()).as_ref().to_vec(),
+            Key::Rsa(key, how) => {
                 let mut signed = vec![0; key.public().modulus_len()];
-                let how = &signature::RSA_PKCS1_SHA256;
-                key.sign(how, &random, message.as_bytes(), &mut signed)
+                key.sign(*how, &random, message.as_bytes(), &mut signed)
                     .expect("it can sign");
                 signed
             }
@@ -100,7 +128,7 @@ impl Signer {
 
 /// How the server behaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Mood {
+pub enum Mood {
     Serving,
     /// Hangs up.
     Away,
@@ -112,11 +140,13 @@ pub(super) enum Mood {
     Lying,
     /// Answers more than anybody should read.
     Endless,
+    /// Answers 302.
+    Redirecting,
 }
 
-pub(super) struct Server {
-    pub(super) address: SocketAddr,
-    pub(super) ca_pem: String,
+pub struct Server {
+    pub address: SocketAddr,
+    pub ca_pem: String,
     state: Arc<Mutex<State>>,
 }
 
@@ -127,7 +157,7 @@ struct State {
 }
 
 impl Server {
-    pub(super) async fn start(signers: &[&Signer]) -> Self {
+    pub async fn start(signers: &[&Signer]) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("it is bound");
         let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
@@ -157,27 +187,27 @@ impl Server {
         server
     }
 
-    pub(super) fn url(&self) -> String {
+    pub fn url(&self) -> String {
         format!("https://{}/realm", self.address)
     }
 
     /// Publishes exactly the keys of `signers`.
-    pub(super) fn publish(&self, signers: &[&Signer]) {
+    pub fn publish(&self, signers: &[&Signer]) {
         let keys: Vec<_> = signers.iter().map(|signer| signer.jwk()).collect();
         self.state.lock().jwks = json!({ "keys": keys });
     }
 
-    pub(super) fn set_mood(&self, mood: Mood) {
+    pub fn set_mood(&self, mood: Mood) {
         self.state.lock().mood = mood;
     }
 
     /// How often its keys were asked for.
-    pub(super) fn asked(&self) -> usize {
+    pub fn asked(&self) -> usize {
         self.state.lock().asked
     }
 
     /// Settings that trust it.
-    pub(super) fn settings(&self) -> Issuer {
+    pub fn settings(&self) -> Issuer {
         Issuer {
             realm: "corp".to_owned(),
             url: self.url(),
@@ -192,7 +222,7 @@ impl Server {
     }
 
     /// Claims of a good token.
-    pub(super) fn claims(&self) -> Value {
+    pub fn claims(&self) -> Value {
         let now = UNIX_EPOCH.elapsed().expect("it is after 1970").as_secs();
         json!({"iss": self.url(), "aud": "confman", "sub": "ada", "groups": ["team-a"], "iat": now, "exp": now + 600})
     }
@@ -220,8 +250,14 @@ async fn serve(listener: TcpListener, acceptor: TlsAcceptor, state: Arc<Mutex<St
             let Some(body) = answer(&request, local, &state) else {
                 return std::future::pending().await;
             };
+            let is_moved = state.lock().mood == Mood::Redirecting;
+            let status = if is_moved {
+                "302 Found\r\nlocation: /moved"
+            } else {
+                "200 OK"
+            };
             let head = format!(
-                "HTTP/1.1 200 OK\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
+                "HTTP/1.1 {status}\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
                 body.len()
             );
             // Whoever has heard enough hangs up.
@@ -237,7 +273,7 @@ fn answer(request: &str, local: SocketAddr, state: &Mutex<State>) -> Option<Stri
     let url = format!("https://{local}/realm");
     match state.mood {
         Mood::Silent => None,
-        Mood::Rubbish | Mood::Away => Some("<html>nothing here</html>".to_owned()),
+        Mood::Rubbish | Mood::Away | Mood::Redirecting => Some("<html>nothing here</html>".to_owned()),
         Mood::Endless => Some(" ".repeat(1 << 20)),
         Mood::Lying => Some(json!({"issuer": "https://other", "jwks_uri": format!("{url}/keys")}).to_string()),
         Mood::Serving if request.starts_with("GET /realm/.well-known/openid-configuration ") => {
