@@ -3,12 +3,14 @@
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
 use confman_core::ids::Timestamp;
 use confman_core::principal::Principal;
+use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// A key to be issued.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct IssueKeyBody {
     /// Never used before: 1 to 63 of `[a-z0-9._-]`, letters or digits at the ends; before it the path of the namespace in `scope`,
     /// if there is one, as in `teams/a/reader`. Roles name it as `key:NAME`.

@@ -2,10 +2,12 @@
 
 use confman_core::cluster::StampKey;
 use confman_core::ids::{ClusterId, Timestamp};
+use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::internal::MemberRole;
+use crate::validation::{node_id, peer_address};
 
 /// The cluster as the asked node sees it, and what each member says of itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -88,15 +90,27 @@ pub struct DiskView {
 }
 
 /// A change of who is a member: one of its fields.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct MembershipBody {
     /// `host:port` of a node that is to be a member: it must be started for this cluster, with an empty volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(custom(|_, (): &()| self.check_add()))]
     pub add: Option<String>,
     /// Node id of a member that is to be none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(inner(custom(node_id)))]
     pub remove: Option<String>,
+}
+
+impl MembershipBody {
+    fn check_add(&self) -> garde::Result {
+        match (&self.add, &self.remove) {
+            (Some(address), None) => peer_address(address),
+            (None, Some(_)) => Ok(()),
+            (Some(_), Some(_)) | (None, None) => Err(garde::Error::new("give either add or remove")),
+        }
+    }
 }
 
 /// What has become of a node.
@@ -122,11 +136,12 @@ pub struct MembershipView {
 }
 
 /// Who is to lead.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct TransferBody {
     /// Node id of a voter; without it the leadership goes to the voter that is closest to the leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(inner(custom(node_id)))]
     pub to: Option<String>,
 }
 

@@ -7,6 +7,7 @@ use confman_core::entry::{EntryMeta, Version};
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::value::{ConfigValue, ValueType};
+use garde::Validate;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -129,8 +130,9 @@ fn write_value(value: &ConfigValue, out: &mut Vec<u8>) {
 }
 
 /// What changes of what people say about a key; what is left out stays, and null clears.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[garde(allow_unvalidated)]
 pub struct MetaPatch {
     /// What it is for.
     #[serde(deserialize_with = "given", skip_serializing_if = "Option::is_none")]

@@ -32,8 +32,11 @@ use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, LogPosition, RequestId, Timestamp};
 use confman_core::namespace::{HistoryRetention, Workflow};
 use confman_core::principal::Principal;
+use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use crate::projection::PendingGovernance;
 
 pub use confman_core::cluster::{ClusterGovernance, StampKey};
 pub use confman_core::delegation::Delegations;
@@ -47,8 +50,6 @@ pub use confman_core::proposal::{
 pub use confman_core::publish_request::{
     Decision, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step, StepKind, Subject,
 };
-
-use crate::projection::PendingGovernance;
 
 pub use crate::publish_request::PublishRequestView;
 
@@ -91,8 +92,9 @@ pub struct RequestPage {
 }
 
 /// Asks ordinal 0 to bootstrap the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct Initialise {
     /// The one-use token that every node was started with.
     pub token: String,

@@ -24,6 +24,7 @@ pub mod reading;
 pub mod routes;
 pub mod schema;
 pub mod target;
+pub mod validation;
 pub mod watch;
 pub mod webhook;
 pub mod whoami;

@@ -2,13 +2,13 @@
 
 pub mod settings;
 
+use self::settings::{NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{Claim, ConfigNamespace, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow};
 use confman_core::principal::Principal;
+use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use self::settings::{NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
 
 /// One config namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -74,8 +74,9 @@ impl NamespaceView {
 }
 
 /// A new namespace.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct CreateNamespaceBody {
     /// Its path.
     #[schema(value_type = String)]
@@ -86,8 +87,9 @@ pub struct CreateNamespaceBody {
 }
 
 /// The part `:roles` of a namespace.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct RolesView {
     /// Role assignments.
     #[schema(value_type = RolesSchema)]
@@ -95,8 +97,9 @@ pub struct RolesView {
 }
 
 /// The part `:schema` of a namespace.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct SchemaBindingView {
     /// What it binds; none: whatever its ancestors ask for.
     #[schema(value_type = Option<SchemaBindingSchema>)]
@@ -104,8 +107,9 @@ pub struct SchemaBindingView {
 }
 
 /// The part `:workflow` of a namespace.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct WorkflowView {
     /// Its own rules; none: the floor of its ancestors.
     #[schema(value_type = Option<WorkflowSchema>)]

@@ -9,6 +9,7 @@ use confman_core::publish_request::{
     GovernanceChange, Operation, PublishRequest, RequestState, Step, StepKind, Subject,
 };
 use confman_core::value::{ConfigValue, ValueType};
+use garde::Validate;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -185,8 +186,9 @@ pub struct ObjectView {
 }
 
 /// Asks for a change of a key. Of `Put` without a value the draft is asked for.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct OpenRequestBody {
     /// Config namespace of the key.
     #[schema(value_type = String)]
@@ -259,8 +261,9 @@ fn put() -> Operation {
 }
 
 /// What somebody decides about a request.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[garde(allow_unvalidated)]
 pub struct DecisionBody {
     /// The request's digest as they saw it; required to approve and to publish.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -272,8 +275,9 @@ pub struct DecisionBody {
 }
 
 /// Goes back to an earlier version of the key in the path.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct RollbackBody {
     /// The version to go back to.
     pub to_version: u64,
@@ -283,8 +287,9 @@ pub struct RollbackBody {
 }
 
 /// Goes back to an earlier version of a key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct NamedRollbackBody {
     /// Config namespace of the key.
     #[schema(value_type = String)]

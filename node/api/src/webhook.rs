@@ -2,6 +2,7 @@
 
 use confman_core::ids::Timestamp;
 use confman_core::webhook::{TargetHealth, TargetState};
+use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -13,9 +14,10 @@ pub use confman_core::webhook::{
 };
 
 /// The webhooks of one namespace. What is read may be sent back as it is: only `webhooks` counts.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[schema(as = Webhooks)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
 pub struct WebhooksView {
     /// The targets as configured.
     #[schema(value_type = Vec<WebhookTargetSchema>)]

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use axum::body::{Body, HttpBody as _};
 use bytes::Bytes;
-use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::{limits, validation};
 use confman_core::value::{ConfigValue, ValueError};
+use garde::Validate;
 use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
@@ -65,7 +66,21 @@ pub async fn read(call: &Call, body: Body) -> Result<Bytes, Problem> {
     }
 }
 
-/// Reads a JSON body of type `T`.
+/// Reads a JSON body of a `confman-api` type and validates it.
+pub async fn read_request<T: DeserializeOwned + Validate<Context = ()>>(call: &Call, body: Body) -> Result<T, Problem> {
+    read_json(call, body).await.and_then(validated)
+}
+
+/// Parses a JSON body of a `confman-api` type and validates it.
+pub fn parse_request<T: DeserializeOwned + Validate<Context = ()>>(bytes: &[u8]) -> Result<T, Problem> {
+    parse_json(bytes).and_then(validated)
+}
+
+fn validated<T: Validate<Context = ()>>(body: T) -> Result<T, Problem> {
+    validation::validate(&body).map(|()| body)
+}
+
+/// Reads a JSON body of a `confman-core` type, which the state machine validates.
 pub async fn read_json<T: DeserializeOwned>(call: &Call, body: Body) -> Result<T, Problem> {
     let kind = media_type(call.headers());
     if kind.as_deref() != Some("application/json") {
@@ -196,7 +211,9 @@ fn invalid(detail: impl Into<String>) -> Problem {
 
 #[cfg(test)]
 mod tests {
+    use confman_api::cluster::{MembershipBody, TransferBody};
     use confman_api::internal::Initialise;
+    use serde_json::json;
 
     use super::*;
 
@@ -209,6 +226,35 @@ mod tests {
         assert_eq!(check_depth(text.as_bytes()), Ok(()));
         let wide = "[]".repeat(1000);
         assert_eq!(check_depth(wide.as_bytes()), Ok(()));
+    }
+
+    #[test]
+    fn a_body_that_breaks_a_rule_is_refused_with_field_and_limit() {
+        let problem = |detail, field| Problem::new(ProblemType::InvalidBody, detail).field(field);
+        let either = problem("give either add or remove", "add");
+        let address =
+            problem("it is the address that peers reach the node at", "add").limit("host:port, at most 260 bytes");
+        let id =
+            |field| problem("it is a node id as GET /admin/status shows it", field).limit("a decimal number in quotes");
+        let host = "é".repeat(129);
+        for (body, expected) in [
+            (json!({"add": "node:7000"}), None),
+            (json!({"add": format!("{host}:1")}), None),
+            (json!({"remove": "7"}), None),
+            (json!({}), Some(&either)),
+            (json!({"add": "x", "remove": "y"}), Some(&either)),
+            (json!({"add": "node"}), Some(&address)),
+            (json!({"add": ":7000"}), Some(&address)),
+            (json!({"add": "node:0"}), Some(&address)),
+            (json!({"add": "node:65536"}), Some(&address)),
+            (json!({"add": format!("{host}:10")}), Some(&address)),
+            (json!({"remove": "0"}), Some(&id("remove"))),
+        ] {
+            let parsed = parse_request::<MembershipBody>(body.to_string().as_bytes());
+            assert_eq!(parsed.as_ref().err(), expected, "{body}");
+        }
+        assert_eq!(parse_request::<TransferBody>(br#"{"to": "x"}"#), Err(id("to")));
+        assert_eq!(parse_request(b"{}"), Ok(TransferBody::default()));
     }
 
     #[test]

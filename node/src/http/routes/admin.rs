@@ -5,11 +5,12 @@ use std::time::Duration;
 use axum::body::Body;
 use confman_api::cluster::{LeaderView, MembershipBody, MembershipState, MembershipView, SnapshotView, TransferBody};
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::validation::parse_node_id;
 use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
 use confman_core::principal::Principal;
-use confman_store::types::{LogId, NodeId};
+use confman_store::types::LogId;
 use http::{Response, StatusCode};
 use openraft::async_runtime::WatchReceiver as _;
 
@@ -41,7 +42,7 @@ pub async fn status(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 pub async fn change_membership(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     check_now(app, call).await?;
     let incoming = begin(app, call, body).await?;
-    let change = body::parse_json(&incoming.bytes)?;
+    let change = body::parse_request(&incoming.bytes)?;
     change_members(app, change, &incoming.actor.principal).await
 }
 
@@ -51,13 +52,10 @@ pub(super) async fn change_members(
     MembershipBody { add, remove }: MembershipBody,
     by: &Principal,
 ) -> Result<Response<Body>, Problem> {
-    let ask = match (add, remove) {
-        (Some(address), None) => MembershipAsk::Add(checked_address(address)?),
-        (None, Some(id)) => MembershipAsk::Remove(node_id("remove", &id)?),
-        (Some(_), Some(_)) | (None, None) => {
-            return Err(Problem::new(ProblemType::InvalidBody, "give either add or remove").field("add"));
-        }
-    };
+    let ask = add
+        .map(MembershipAsk::Add)
+        .or_else(|| parse_node_id(&remove?).map(MembershipAsk::Remove));
+    let ask = ask.ok_or_else(|| Problem::new(ProblemType::Internal, "the body was not validated"))?;
     let (status, state, id) = match ask_leader(app, &ask, by).await? {
         Changed::Learner(id) => (StatusCode::ACCEPTED, MembershipState::Learner, id),
         Changed::Voter(id) | Changed::Leads(id) => (StatusCode::OK, MembershipState::Voter, id),
@@ -78,7 +76,7 @@ pub async fn transfer_leader(app: &App, call: &Call, body: Body) -> Result<Respo
     let transfer = if incoming.bytes.is_empty() {
         TransferBody::default()
     } else {
-        body::parse_json(&incoming.bytes)?
+        body::parse_request(&incoming.bytes)?
     };
     hand_over(app, transfer, &incoming.actor.principal).await
 }
@@ -89,7 +87,7 @@ pub(super) async fn hand_over(
     TransferBody { to }: TransferBody,
     by: &Principal,
 ) -> Result<Response<Body>, Problem> {
-    let to = to.map(|to| node_id("to", &to)).transpose()?;
+    let to = to.as_deref().and_then(parse_node_id);
     match ask_leader(app, &MembershipAsk::Transfer(to.unwrap_or(0)), by).await? {
         Changed::Leads(id) | Changed::Voter(id) | Changed::Learner(id) | Changed::Removed(id) => {
             reply::json(&LeaderView { leader: id.to_string() })
@@ -164,30 +162,4 @@ fn problem(error: &MembershipError) -> Problem {
         MembershipError::Unknown(_) => ProblemType::OutcomeUnknown,
     };
     Problem::new(kind, error.to_string())
-}
-
-/// `host:port`; whether anybody is there is found out by asking.
-fn checked_address(address: String) -> Result<String, Problem> {
-    let parts = address.rsplit_once(':');
-    let is_address =
-        parts.is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0));
-    if is_address && address.len() <= 260 {
-        return Ok(address);
-    }
-    let detail = "it is the address that peers reach the node at";
-    Err(Problem::new(ProblemType::InvalidBody, detail)
-        .field("add")
-        .limit("host:port, at most 260 bytes"))
-}
-
-fn node_id(field: &str, text: &str) -> Result<NodeId, Problem> {
-    match text.parse() {
-        Ok(id) if id > 0 => Ok(id),
-        Ok(_) | Err(_) => {
-            let detail = "it is a node id as GET /admin/status shows it";
-            Err(Problem::new(ProblemType::InvalidBody, detail)
-                .field(field)
-                .limit("a decimal number in quotes"))
-        }
-    }
 }

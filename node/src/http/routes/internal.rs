@@ -47,19 +47,19 @@ pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
 /// Bootstraps the cluster.
 pub async fn initialise(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let origin = call.origin()?;
-    let command: Initialise = body::read_json(call, body).await?;
+    let command: Initialise = body::read_request(call, body).await?;
     recorded(app.bootstrap.initialise(command, origin).await?)
 }
 
 /// Adds or removes one member, as the object of the cluster wants it.
 pub async fn change_membership(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let change: MembershipBody = body::read_json(call, body).await?;
+    let change: MembershipBody = body::read_request(call, body).await?;
     admin::change_members(app, change, &Principal::courier()).await
 }
 
 /// Hands the leadership over, before the pod of the leader is replaced.
 pub async fn transfer_leader(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let transfer: TransferBody = body::read_json(call, body).await?;
+    let transfer: TransferBody = body::read_request(call, body).await?;
     admin::hand_over(app, transfer, &Principal::courier()).await
 }
 

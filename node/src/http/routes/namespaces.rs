@@ -82,7 +82,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 pub async fn create(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(call, body).await?;
     body::expect_json(call.headers())?;
-    let CreateNamespaceBody { path, settings } = body::parse_json(&bytes)?;
+    let CreateNamespaceBody { path, settings } = body::parse_request(&bytes)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Govern, &path).await?;
     let accepted = put(app, incoming, &path, settings, Some(0)).await?;
     let location = HeaderValue::try_from(format!("{PREFIX}{path}"));

@@ -23,7 +23,7 @@ pub async fn roll_back(app: &App, call: &Call, body: Body) -> Result<Response<Bo
     let target = target::key(target::behind(call.path(), PREFIX))?;
     let incoming = write::begin(app, call, body, Action::Rollback, &target.namespace).await?;
     body::expect_json(call.headers())?;
-    let asked: RollbackBody = body::parse_json(&incoming.bytes)?;
+    let asked: RollbackBody = body::parse_request(&incoming.bytes)?;
     propose(app, incoming, target, asked).await
 }
 
@@ -36,7 +36,7 @@ pub async fn roll_back_named(app: &App, call: &Call, body: Body) -> Result<Respo
         key,
         to_version,
         comment,
-    } = body::parse_json(&bytes)?;
+    } = body::parse_request(&bytes)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Rollback, &namespace).await?;
     let asked = RollbackBody { to_version, comment };
     propose(app, incoming, KeyTarget { namespace, key }, asked).await

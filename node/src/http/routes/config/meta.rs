@@ -47,7 +47,7 @@ pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Bod
     })?;
     let target = target::key(path)?;
     let incoming = write::begin(app, call, body, Action::Govern, &target.namespace).await?;
-    let changes: MetaPatch = body::parse_json(&incoming.bytes)?;
+    let changes: MetaPatch = body::parse_request(&incoming.bytes)?;
     for _ in 0..MOST_TRIES {
         // What the body does not name must stay as it is, also where another node has just changed it.
         app.caught_up().await?;

@@ -84,10 +84,10 @@ pub(super) fn over(part: Part, settings: &NamespaceSettings, bytes: &[u8]) -> Re
     let mut settings = settings.clone();
     match part {
         Part::Whole => settings = body::parse_json(bytes)?,
-        Part::Roles => settings.governance.roles = body::parse_json::<RolesView>(bytes)?.roles,
-        Part::Schema => settings.governance.schema = body::parse_json::<SchemaBindingView>(bytes)?.schema,
-        Part::Workflow => settings.governance.workflow = body::parse_json::<WorkflowView>(bytes)?.workflow,
-        Part::Webhooks => settings.webhooks = body::parse_json::<WebhooksView>(bytes)?.webhooks,
+        Part::Roles => settings.governance.roles = body::parse_request::<RolesView>(bytes)?.roles,
+        Part::Schema => settings.governance.schema = body::parse_request::<SchemaBindingView>(bytes)?.schema,
+        Part::Workflow => settings.governance.workflow = body::parse_request::<WorkflowView>(bytes)?.workflow,
+        Part::Webhooks => settings.webhooks = body::parse_request::<WebhooksView>(bytes)?.webhooks,
     }
     Ok(settings)
 }

@@ -55,7 +55,7 @@ pub async fn decide(app: &App, call: &Call, body: Body) -> Result<Response<Body>
         DecisionBody::default()
     } else {
         body::expect_json(call.headers())?;
-        body::parse_json(&incoming.bytes)?
+        body::parse_request(&incoming.bytes)?
     };
     let review = AuthenticatedReview {
         actor: incoming.actor.clone(),

@@ -25,7 +25,7 @@ pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
     // The body names the namespace, so it is read before anyone can say who may.
     let bytes = body::read(call, body).await?;
     body::expect_json(call.headers())?;
-    let asked: OpenRequestBody = body::parse_json(&bytes)?;
+    let asked: OpenRequestBody = body::parse_request(&bytes)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Submit, &asked.namespace).await?;
     let spec = spec(app, &asked).await?;
     let command = Command::OpenRequest(OpenRequest {
