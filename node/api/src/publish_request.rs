@@ -17,6 +17,9 @@ use utoipa::ToSchema;
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
 
+// What stamps and approvals bind, for admission and clients.
+pub use confman_core::publish_request::{Content, content_digest, spec_digest};
+
 /// One publish request.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]

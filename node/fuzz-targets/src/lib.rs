@@ -7,13 +7,12 @@ use std::sync::Arc;
 use confman_api::{cursor as cursor_form, key_form, target, yaml};
 use confman_core::audit::AuditEvent;
 use confman_core::diff::{self, MAX_ENTRIES, MAX_POINTER_BYTES};
-use confman_core::digest::canonical_json_text;
 use confman_core::idempotency::IdempotencyKey;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::json::Json;
 use confman_core::proposal::Command;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, MAX_VIOLATIONS, Violation};
-use confman_core::value::ConfigValue;
+use confman_core::value::{ConfigValue, canonical_json_text};
 use confman_core::webhook::WebhookUrl;
 use confman_schema::{CompiledSchema, Held, Holding, NamespaceObject};
 

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::digest::{Digest, canonical_json_text};
+use confman_core::digest::Digest;
 use confman_core::schema::{KeyRules, MAX_COMPILED_PATTERN_BYTES, MAX_SCHEMA_BYTES};
-use confman_core::value::ValueError;
+use confman_core::value::{ValueError, canonical_json_text};
 use jsonschema::{Draft, PatternOptions, ValidationError, ValidationOptions, Validator};
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use confman_core::digest::canonical_json;
+use confman_core::canonical_json::canonical_json;
 use confman_core::schema::{KeyRules, MAX_ALLOWED_VALUES, MAX_DESCRIPTION_BYTES, MAX_ROTATION_DAYS};
 use jsonschema::paths::Location;
 use jsonschema::{Keyword, ValidationError};

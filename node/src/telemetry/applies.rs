@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use confman_core::apply::Applied;
 use confman_core::audit::AuditEvent;
-use confman_core::outcome::Applied;
 use confman_core::state::Change;
 use confman_store::ApplyStep;
 use parking_lot::Mutex;

@@ -3,8 +3,8 @@
 use std::sync::OnceLock;
 use std::time::Instant;
 
+use confman_core::apply::Applied;
 use confman_core::ids::LogPosition;
-use confman_core::outcome::Applied;
 use confman_core::proposal::Command;
 
 /// One step of applying committed entries.

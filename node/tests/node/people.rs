@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::access::Role;
 use confman_core::cluster::StampKey;
-use confman_core::digest::{governance_digest, spec_digest};
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, RequestId, Timestamp};
-use confman_core::namespace::{Claim, Governance, NamespaceSettings, Workflow};
+use confman_core::namespace::{Claim, Governance, NamespaceSettings, Workflow, governance_digest};
 use confman_core::principal::Principal;
 use confman_core::proposal::{DeclareNamespace, Review, ReviewRequest, SubmitRequest};
-use confman_core::publish_request::{Decision, Operation, PublishRequest, RequestSpec};
+use confman_core::publish_request::{Decision, Operation, PublishRequest, RequestSpec, spec_digest};
 use confman_core::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampedUser, Statement};
 use confman_core::value::ConfigValue;
 use ed25519_dalek::SigningKey;

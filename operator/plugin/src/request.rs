@@ -2,8 +2,9 @@
 
 use std::fmt::Write as _;
 
-use confman_api::digest::{Content, Digest, content_digest};
+use confman_api::digest::Digest;
 use confman_api::ids::{ClusterId, NamespacePath};
+use confman_api::publish_request::{Content, content_digest};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest, PublishRequestStatus};
 use confman_translate as translate;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::digest::spec_digest;
+use confman_api::publish_request::spec_digest;
 use confman_api::value::ConfigValue;
 use confman_crds::{PublishRequest, PublishRequestSpec};
 use confman_translate as translate;

@@ -1,7 +1,8 @@
 //! Stamps who made a `PublishRequest`, and each new review in its status.
 
-use confman_api::digest::{Digest, spec_digest};
+use confman_api::digest::Digest;
 use confman_api::internal::Decision;
+use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{RequesterStatement, ReviewStatement};
 use confman_crds::{PublishRequestSpec, PublishRequestStatus, RequestedBy, Review};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;

@@ -3,9 +3,10 @@
 //! weeks to learn it. What has ended stays in the clusters, for who verifies old stamps.
 
 use anyhow::Context as _;
+use confman_api::base64_bytes;
 use confman_api::ids::{ClusterId, Timestamp};
 use confman_api::internal::StampKey;
-use confman_api::stamp::{Signed, StampKeyStatement, base64_bytes};
+use confman_api::stamp::{Signed, StampKeyStatement};
 use ed25519_dalek::SigningKey;
 use serde::{Deserialize, Serialize};
 

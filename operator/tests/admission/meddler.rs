@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::{Json, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_api::digest::spec_digest;
+use confman_api::publish_request::spec_digest;
 use confman_operator::translate;
 use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{World, spec};

@@ -1,6 +1,6 @@
 //! Making a request: who asked is written by admission, and nonsense is refused with the field and its limit.
 
-use confman_api::digest::spec_digest;
+use confman_api::publish_request::spec_digest;
 use confman_crds::PublishRequest;
 use confman_operator::translate;
 use confman_operator_testing::world::{World, refusal, spec};

@@ -2,9 +2,9 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_api::digest::spec_digest;
 use confman_api::ids::{ClusterId, NamespacePath, Timestamp};
 use confman_api::internal::{Decision, StampKey};
+use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampedUser};
 use confman_crds::{
     ConfigNamespaceSpec, ConfmanCluster, PendingGovernance, PublishRequest, PublishRequestSpec, RequestedBy,

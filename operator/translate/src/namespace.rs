@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::access::Role;
-use confman_api::digest::{self, Digest, canonical_json_text};
+use confman_api::digest::Digest;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{Governance, NamespaceSettings};
 use confman_api::namespace::{
     Channels, HistoryRetention, PublishMode, RoleAssignments, RollbackMode, SchemaBinding, SchemaReference, Workflow,
 };
 use confman_api::principal::{KUBERNETES_REALM, Principal};
+use confman_api::value::canonical_json_text;
 use confman_crds::{
     Channel, ConfigNamespaceSpec, DeletionPolicy, HistoryRetention as RetentionSpec, PublishMode as PublishSpec, Roles,
     RollbackMode as RollbackSpec, Schema, SchemaConfigMapRef, Workflow as WorkflowSpec,
@@ -32,8 +33,8 @@ pub fn settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldEr
 pub fn governance_digest(spec: &ConfigNamespaceSpec) -> Result<Digest, FieldError> {
     let settings = settings(spec)?;
     Ok(match schema_in_config_map(spec)? {
-        Some((_, pinned)) => digest::governance_digest_with(&settings, Some(pinned)),
-        None => digest::governance_digest(&settings),
+        Some((_, pinned)) => confman_api::namespace::governance_digest_with(&settings, Some(pinned)),
+        None => confman_api::namespace::governance_digest(&settings),
     })
 }
 

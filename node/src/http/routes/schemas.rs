@@ -5,11 +5,11 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::schema::{SchemaView, SchemaWrittenView};
 use confman_api::target;
 use confman_core::access::Action;
-use confman_core::digest::canonical_json_text;
 use confman_core::namespace::SchemaReference;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, PutSchema};
 use confman_core::state::StateView as _;
+use confman_core::value::canonical_json_text;
 use http::{Response, StatusCode};
 
 use super::write;

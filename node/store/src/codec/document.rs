@@ -13,7 +13,7 @@ impl DocumentBody {
     /// The body of `value`.
     pub(super) fn of(value: &impl Serialize) -> Self {
         Self {
-            json: confman_core::digest::canonical_json(value),
+            json: confman_core::canonical_json::canonical_json(value),
         }
     }
 
