@@ -45,7 +45,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
 /// Crates that the tests of any crate may use, besides test support.
 const ALLOWED_IN_TESTS: [&str; 2] = ["confman-api", "confman-core"];
 
-/// Test support needs no row in [`ALLOWED`], and is only ever a dev-dependency.
+/// A crate that serves only tests needs no row in [`ALLOWED`], and is only ever a dev-dependency.
 fn is_test_support(name: &str) -> bool {
     ["-testing", "-samples", "-fuzz", "-compatibility"]
         .iter()
