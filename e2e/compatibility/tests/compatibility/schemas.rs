@@ -1,4 +1,4 @@
-//! The OpenAPI document, the CRDs and the chart's values accept what they accepted, and return what they returned.
+//! The HTTP API, the CRDs and the chart's values accept what they accepted, and return what they returned.
 
 use std::collections::BTreeSet;
 use std::process::Command;
