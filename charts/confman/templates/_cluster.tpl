@@ -17,3 +17,10 @@ serviceaccount:{{ trimPrefix "system:serviceaccount:" . | replace ":" "/" }}
 user:{{ if contains "/" . }}kubernetes/{{ end }}{{ . }}
 {{- end }}
 {{- end }}
+
+{{/* Annotations that stop Helm, Argo CD and Flux from deleting an object that the chart no longer renders. */}}
+{{- define "confman.keep" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+kustomize.toolkit.fluxcd.io/prune: disabled
+{{- end }}

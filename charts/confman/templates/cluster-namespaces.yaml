@@ -16,7 +16,7 @@ metadata:
   {{- if has . $created }}
   annotations:
     # The cluster outlives cluster.create, and the operator must go on renewing its certificates.
-    helm.sh/resource-policy: keep
+    {{- include "confman.keep" . | nindent 4 }}
   {{- end }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io

@@ -26,7 +26,7 @@ metadata:
     pod-security.kubernetes.io/enforce: restricted
   annotations:
     # Deleting the namespace would delete the volumes.
-    helm.sh/resource-policy: keep
+    {{- include "confman.keep" . | nindent 4 }}
 {{- end }}
 {{- range list "edit" "reviewer" "governor" "reach-nodes" }}
 ---
@@ -56,7 +56,7 @@ metadata:
   labels:
     {{- include "confman.labels" . | nindent 4 }}
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "confman.keep" . | nindent 4 }}
 spec:
   {{- toYaml $cluster.spec | nindent 2 }}
 {{- end }}
