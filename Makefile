@@ -31,7 +31,7 @@ run: ## Start one local node with sample data, without Kubernetes (DATA_DIR=~/.l
 	--data-dir "$${DATA_DIR:-$${XDG_DATA_HOME:-$$HOME/.local/share}/confman/dev}"
 
 .PHONY: demo
-demo: build ## Show the main job on a real Kubernetes with real pods, and leave it running (CLUSTER=local|kind|current)
+demo: prepare build ## Show the main job on a real Kubernetes with real pods, and leave it running (CLUSTER=local|kind|current)
 	@$(BINARIES)/demo up
 
 .PHONY: demo-shell
@@ -50,19 +50,19 @@ test: ## Run every test: units, storage, nodes over sockets, operator against a 
 	@e2e/scripts/test
 
 .PHONY: test-long
-test-long: build ## Run the long forms: tests named long_…, more simulation seeds, damaged volumes and generated requests
+test-long: prepare build ## Run the long forms: tests named long_…, more simulation seeds, damaged volumes and generated requests
 	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_
 	@$(MAKE) sim SEEDS=$(or $(SEEDS),1000)
 	@$(MAKE) damage FLIPS=$(or $(FLIPS),1000)
 	@$(MAKE) schemathesis
 
 .PHONY: e2e
-e2e: build ## Run only the story on real pods
+e2e: prepare build ## Run only the story on real pods
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(STEP) "story on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
 
 .PHONY: lifecycle
-lifecycle: build ## Upgrade from the last release, lose the leader, a volume, everything, and restore (real pods; builds that release once)
+lifecycle: prepare build ## Upgrade from the last release, lose the leader, a volume, everything, and restore (real pods; builds that release once)
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@released=$$(e2e/scripts/released); $(STEP) "the life of a cluster on real pods" env CONFMAN_RELEASED="$$released" \
 	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture
@@ -84,11 +84,11 @@ schemathesis: build ## Call a node with what its OpenAPI description allows, and
 	@$(STEP) "schemathesis" e2e/scripts/schemathesis
 
 .PHONY: chaos
-chaos: build ## Kill, stop, cut off and unplug nodes under load, and judge what clients were told (SECONDS=300 SEED= NODES=3, as root)
+chaos: prepare build ## Kill, stop, cut off and unplug nodes under load, and judge what clients were told (SECONDS=300 SEED= NODES=3, as root)
 	@$(STEP) "chaos" $(BINARIES)/chaos --seconds "$(or $(SECONDS),300)" --nodes "$(or $(NODES),3)" --pairs $(if $(SEED),--seed $(SEED))
 
 .PHONY: power-cuts
-power-cuts: build ## Cut the power of one node and of all, again and again, and look for what was lost (CUTS=100 SEED=, as root)
+power-cuts: prepare build ## Cut the power of one node and of all, again and again, and look for what was lost (CUTS=100 SEED=, as root)
 	@$(STEP) "power cuts" $(BINARIES)/chaos --kinds power-cut-of-all,power-cut-of-leader --rounds "$$((($(or $(CUTS),100) + 1) / 2))" $(if $(SEED),--seed $(SEED))
 
 .PHONY: mistakes
@@ -96,7 +96,7 @@ mistakes: prepare ## Apply each patch of e2e/mutations to a copy and require tha
 	@e2e/scripts/mutations run $(MISTAKE)
 
 .PHONY: failover
-failover: build ## Measure how long nothing can be written when the leader dies, and when it hands over (TIMES=50 of each, as root)
+failover: prepare build ## Measure how long nothing can be written when the leader dies, and when it hands over (TIMES=50 of each, as root)
 	@# Apart, or the pause after a kill would count for the handover just before it too.
 	@for kind in kill-leader handover; do \
 	$(STEP) "$$kind" $(BINARIES)/chaos --kinds $$kind --rounds "$(or $(TIMES),50)" $(if $(SEED),--seed $(SEED)); done
@@ -107,7 +107,7 @@ large-state: prepare ## Take snapshots of 1 GiB and replace a member that has it
 	@$(STEP) "large state" $(CARGO_TARGET_DIR)/release/large-state --mib "$(or $(MIB),1024)" --rate "$(or $(RATE),1000)"
 
 .PHONY: many-requests
-many-requests: build ## Decide many PublishRequests at once; measure time, memory and API calls (REQUESTS="100 1000 10000")
+many-requests: prepare build ## Decide many PublishRequests at once; measure time, memory and API calls (REQUESTS="100 1000 10000")
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@for count in $(or $(REQUESTS),100 1000 10000); do \
 	$(STEP) "$$count requests" env REQUESTS=$$count \
@@ -165,7 +165,7 @@ images: prepare ## Write the images to install, without Docker, each with the li
 .PHONY: gitops
 # As e2e/kube is built, whose packages serve here too.
 gitops: export GOFLAGS += -gcflags=all=-dwarf=false
-gitops: build ## Let Argo CD's own code and Flux's own controllers apply our objects, compare them and judge their health (as root)
+gitops: prepare build ## Let Argo CD's own code and Flux's own controllers apply our objects, compare them and judge their health (as root)
 	@$(STEP) "health for Argo CD and Flux" env CGO_ENABLED=0 go -C e2e/gitops test -trimpath -count=1 .
 	@$(STEP) "Flux's controllers" env CGO_ENABLED=0 go -C e2e/gitops/flux build -trimpath -ldflags "-s -w" -o "$(FLUX)/" tool
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
@@ -173,7 +173,7 @@ gitops: build ## Let Argo CD's own code and Flux's own controllers apply our obj
 	cargo test --workspace --locked --test e2e -- gitops:: --ignored --nocapture
 
 .PHONY: newest-kube
-newest-kube: build ## Run what needs an API server on the newest Kubernetes that k8s-openapi knows (builds it: minutes)
+newest-kube: prepare build ## Run what needs an API server on the newest Kubernetes that k8s-openapi knows (builds it: minutes)
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build newest
 	@$(NEWEST)/kube-apiserver --version
 	@$(STEP) "admission, controllers, charts" env KUBEBUILDER_ASSETS="$(NEWEST)" \
@@ -219,17 +219,18 @@ dist: ## Write binary archives, charts, install.yaml, the krew manifest and chec
 	@$(STEP) "packages" e2e/scripts/dist "$(CARGO_TARGET_DIR)/$(if $(filter debug,$(PROFILE)),debug,release)" target/dist
 
 .PHONY: test-install
-test-install: build ## Install from archives, Cargo, Helm 3 and Helm 4, and publish a value (METHODS="archives cargo helm3 helm4-wait"; Helm needs root)
+test-install: prepare build ## Install from archives, Cargo, Helm 3 and Helm 4, and publish a value (METHODS="archives cargo helm3 helm4-wait"; Helm needs root)
 	@$(STEP) "packages" e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/dist"
 	@$(STEP) "installations" e2e/scripts/test-install "$(BINARIES)/dist" $(METHODS)
 
 .PHONY: screens
-screens: build ## Record the screens of docs/reference/kubectl-confman.md anew
+screens: prepare build ## Record the screens of docs/reference/kubectl-confman.md anew
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(STEP) "screens" env CONFMAN_WRITE_GENERATED=1 cargo test --workspace --locked --test plugin -- screens
 
 .PHONY: build
-build: prepare ## Build every program
+build: ## Build every program
+	@e2e/scripts/prepare node
 	@$(STEP) "build" cargo build --workspace --locked
 
 .PHONY: prepare
