@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
+use openraft::alias::WatchReceiverOf;
+use openraft::async_runtime::WatchReceiver as _;
 use openraft::metrics::RaftServerMetrics;
+use openraft::type_config::TypeConfigExt as _;
 use openraft::{Node, RaftTypeConfig};
 
 use crate::NodeId;
@@ -44,4 +47,13 @@ impl<Member: Node> Leader<Member> {
 /// How long a request that found no leader pauses before its next attempt; none once it has `waited` for `limit`.
 pub fn retry_after(waited: Duration, limit: Duration) -> Option<Duration> {
     (waited < limit).then_some(POLL)
+}
+
+/// Returns when `metrics` next change, or after `limit` on the clock of `C`.
+pub async fn await_change<C: RaftTypeConfig>(mut metrics: WatchReceiverOf<C, RaftServerMetrics<C>>, limit: Duration) {
+    // A new receiver reports earlier changes at once, and so does one whose Raft has stopped: the caller's retry loop would spin.
+    drop(metrics.borrow_and_update());
+    if let Ok(Err(_)) = C::timeout(limit, metrics.changed()).await {
+        C::sleep(limit).await;
+    }
 }

@@ -1,6 +1,6 @@
 //! Raft settings and the decisions that a node makes on top of openraft.
 //!
-//! Nothing here waits or does I/O. `confman-node` carries the decisions out over gRPC and `RocksDB`; `confman-sim` carries the
+//! Nothing here does I/O. `confman-node` carries the decisions out over gRPC and `RocksDB`; `confman-sim` carries the
 //! same ones out in virtual time.
 
 pub mod leader;

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_replication::leader::await_change;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{Config, RaftMetrics};
 use parking_lot::Mutex;
@@ -50,9 +51,7 @@ impl Process {
 
     /// Returns when leadership changes, or after `limit`.
     pub(crate) async fn leadership_change(&self, limit: Duration) {
-        let mut metrics = self.raft.server_metrics();
-        // Either way the caller retries.
-        let _ = runtime::timeout(limit, metrics.changed()).await;
+        await_change::<TypeConfig>(self.raft.server_metrics(), limit).await;
     }
 }
 

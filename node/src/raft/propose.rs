@@ -5,22 +5,22 @@ mod append;
 mod group_commit;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use confman_api::limits;
 use confman_core::idempotency::Idempotency;
 use confman_core::proposal::{Command, Proposal};
-use confman_replication::leader::Leader;
+use confman_replication::leader::{Leader, await_change};
 pub use confman_replication::write::{Answered, ProposeError};
 use confman_replication::write::{Attempt, Next, Retries};
 use confman_store::types::NodeId;
-use confman_store::{EncodedProposal, Member, StoreStats};
+use confman_store::{EncodedProposal, Member, StoreStats, TypeConfig};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use openraft::async_runtime::WatchReceiver as _;
 use opentelemetry::trace::SpanKind;
 use tokio::sync::Semaphore;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use self::group_commit::GroupCommit;
 use super::clock_skew::Clock;
@@ -158,7 +158,7 @@ impl Proposer {
             };
             match retries.after(&attempt, began.elapsed()) {
                 Next::Backoff(pause) => sleep(pause).await,
-                Next::AwaitLeader(limit) => self.leadership_change(limit).await,
+                Next::AwaitLeader(limit) => await_change::<TypeConfig>(self.inner.raft.server_metrics(), limit).await,
                 Next::Finish => return attempt.answer(),
             }
         }
@@ -213,12 +213,5 @@ impl Proposer {
         let attempt = self.inner.forwarder.send(id, member, write, is_replaced).await;
         self.inner.metrics.forwarded(started.elapsed());
         attempt
-    }
-
-    /// Returns when leadership changes, or after `limit`.
-    async fn leadership_change(&self, limit: Duration) {
-        let mut metrics = self.inner.raft.server_metrics();
-        // Either way the caller looks again.
-        let _ = timeout(limit, metrics.changed()).await;
     }
 }

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use confman_api::limits;
 use confman_api::reading::Consistency;
-use confman_replication::leader::{Leader, retry_after};
+use confman_replication::leader::{Leader, await_change, retry_after};
 use confman_replication::read::{INDEX_TIMEOUT, POLICY, can_serve};
-use confman_store::StateReader;
+use confman_store::{StateReader, TypeConfig};
 use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::{mpsc, oneshot};
@@ -176,8 +176,7 @@ impl Reader {
                 return Ok(index);
             }
             let pause = retry_after(began.elapsed(), limits::LEADER_WAIT.time()).ok_or(ReadError::NoLeader)?;
-            let mut metrics = self.raft.server_metrics();
-            let _ = timeout(pause, metrics.changed()).await;
+            await_change::<TypeConfig>(self.raft.server_metrics(), pause).await;
         }
     }
 
