@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::proposal::{Command, CompareReplicas, Proposal};
-use confman_sim::clients::Client;
 use confman_sim::cluster::network::Links;
 use confman_sim::cluster::{Cluster, Process};
-use confman_sim::model::NodeId;
-use confman_sim::model::{Freshness, Read};
+use confman_sim::invariants::Violation;
+use confman_sim::model::{Freshness, NodeId, Read, Verdict};
+use confman_sim::planted::{Mistake, plant};
 use confman_sim::reader::read;
 use confman_sim::run::play;
 use confman_sim::runtime::{new_owner, sleep, spawn_for};
@@ -45,13 +45,21 @@ fn separate(cluster: &Cluster, groups: &[&[NodeId]]) {
 
 /// Has `member` write something that changes nothing; true if it says that it is written.
 async fn writes(cluster: &Cluster, member: &Process) -> bool {
+    verdict(cluster, member).await.is_some()
+}
+
+/// The verdict on such a write; none without an answer.
+async fn verdict(cluster: &Cluster, member: &Process) -> Option<Verdict> {
     let proposal = Proposal {
         proposed_at: Timestamp::default(),
         trace_id: None,
         idempotency: None,
         command: Command::CompareReplicas(CompareReplicas::default()),
     };
-    matches!(propose(cluster, member, proposal).await, Attempt::Answered(_))
+    match propose(cluster, member, proposal).await {
+        Attempt::Answered(answer) => answer.verdict,
+        Attempt::NotLeader | Attempt::Unknown => None,
+    }
 }
 
 async fn reads(cluster: &Cluster, member: &Process) -> Option<Read> {
@@ -117,8 +125,46 @@ fn writes_go_on_though_who_was_offered_the_leadership_never_takes_it_and_reads_n
             }
         }));
         sleep(LONG).await;
-        let written = Client::new(cluster.clone(), 9).write_directly().await;
-        (offered, written.is_some_and(|verdict| verdict.is_ok()))
+        let mut is_accepted = true;
+        for member in cluster.processes().iter().filter(|member| member.id != successor) {
+            is_accepted &= verdict(&cluster, member).await.is_some_and(|verdict| verdict.is_ok());
+        }
+        (offered, is_accepted)
     });
     assert_eq!((played, violated), (Some((true, true)), vec![]));
+}
+
+/// A deposed leader truncates a long uncommitted tail, applies fewer new entries than that, and restarts.
+pub(crate) fn restart_after_truncation() -> (Option<bool>, Vec<Violation>) {
+    play(5, async |cluster: Cluster| {
+        let (old, others) = cast(&cluster);
+        separate(&cluster, &[&[old.id], &others]);
+        for _ in 0..60 {
+            let (cluster, old) = (cluster.clone(), old.clone());
+            drop(spawn_for(old.owner, async move { writes(&cluster, &old).await }));
+        }
+        sleep(LONG).await;
+        cluster.with_links(|links| *links = Links::default());
+        sleep(LONG).await;
+        for _ in 0..40 {
+            writes(&cluster, &old).await;
+        }
+        sleep(Duration::from_secs(1)).await;
+        cluster.crash(old.id);
+        let address = cluster.places()[&old.id].clone();
+        cluster.start(&address).await
+    })
+}
+
+#[test]
+fn a_deposed_leader_restarts_only_if_its_truncation_was_durable() {
+    assert_eq!(restart_after_truncation(), (Some(true), vec![]));
+    plant(Some(Mistake::TruncationNotKept));
+    let (started, violated) = restart_after_truncation();
+    plant(None);
+    assert_eq!(started, Some(false));
+    assert!(
+        violated.iter().any(|found| found.invariant == "members-run"),
+        "{violated:?}"
+    );
 }
