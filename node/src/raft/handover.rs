@@ -57,7 +57,8 @@ pub async fn hand_over_to(raft: &Raft, successor: NodeId) -> Option<NodeId> {
         if !still_leads {
             // An election is going on, and nobody but the others can end it.
             let left = give_up.saturating_duration_since(Instant::now());
-            return another_leader(raft, left).await;
+            let leader = another_leader(raft, left).await;
+            return leader.inspect(|leader| tracing::info!(leader, "the leadership is handed over"));
         }
     }
 }

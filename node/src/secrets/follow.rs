@@ -61,10 +61,11 @@ impl Secrets {
                 keys.current.clone_from(before);
             }
         }
-        if before.as_ref() != Some(&keys.current) {
-            tracing::info!(key = keys.current, "another key seals secrets");
-        }
+        let current = keys.current.clone();
         self.keys.store(Some(Arc::new(keys)));
+        if before.as_ref() != Some(&current) {
+            tracing::info!(key = current, "another key seals secrets");
+        }
     }
 }
 
