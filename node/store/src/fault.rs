@@ -1,6 +1,5 @@
 //! The one-way switch for "this node's storage can no longer be trusted".
 
-use std::fmt;
 use std::io;
 use std::sync::Arc;
 
@@ -8,19 +7,12 @@ use tokio::sync::watch;
 
 /// Why the storage stopped. The process must end: a failed fsync is never tried again, because the kernel may have
 /// dropped the pages that it could not write (see PostgreSQL's "fsyncgate", 2018).
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the storage failed to {step}: {detail}")]
 pub struct StorageFault {
     step: &'static str,
     detail: Arc<str>,
 }
-
-impl fmt::Display for StorageFault {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "the storage failed to {}: {}", self.step, self.detail)
-    }
-}
-
-impl std::error::Error for StorageFault {}
 
 impl From<StorageFault> for io::Error {
     fn from(fault: StorageFault) -> Self {

@@ -197,13 +197,8 @@ pub fn nonce(nonce: &str) -> Vec<u8> {
 
 /// Key of an applied spec.
 pub fn applied_spec(kubernetes_namespace: &str, name: &str, spec_digest: Digest) -> Vec<u8> {
-    let object = KeyWriter::new(APPLIED_SPECS)
-        .text(kubernetes_namespace)
-        .end()
-        .text(name);
-    let mut key = object.end().done();
-    key.extend_from_slice(spec_digest.as_bytes());
-    key
+    let object = KeyWriter::new(APPLIED_SPECS).part(kubernetes_namespace).part(name);
+    object.digest(spec_digest).done()
 }
 
 /// Key of a config namespace.
@@ -213,25 +208,17 @@ pub fn namespace(path: &NamespacePath) -> Vec<u8> {
 
 /// Key of a claim.
 pub fn claim(kubernetes_namespace: &str, name: &str) -> Vec<u8> {
-    KeyWriter::new(CLAIMS)
-        .text(kubernetes_namespace)
-        .end()
-        .text(name)
-        .done()
+    KeyWriter::new(CLAIMS).part(kubernetes_namespace).text(name).done()
 }
 
 /// What the keys of the entries of `namespace` begin with.
 pub fn entries(namespace: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(ENTRIES).text(namespace.as_str()).end().done()
+    KeyWriter::new(ENTRIES).part(namespace.as_str()).done()
 }
 
 /// Key of an entry.
 pub fn entry(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    KeyWriter::new(ENTRIES)
-        .text(namespace.as_str())
-        .end()
-        .text(key.as_str())
-        .done()
+    KeyWriter(entries(namespace)).text(key.as_str()).done()
 }
 
 /// Key of a live value.
@@ -241,7 +228,7 @@ pub fn live(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
 
 /// What the keys of the live values of `namespace` that begin with `prefix` begin with.
 pub fn live_prefix(namespace: &NamespacePath, prefix: &str) -> Vec<u8> {
-    KeyWriter::new(LIVE).text(namespace.as_str()).end().text(prefix).done()
+    KeyWriter::new(LIVE).part(namespace.as_str()).text(prefix).done()
 }
 
 /// Key of the content revision of a namespace.
@@ -251,7 +238,7 @@ pub fn content_revision(path: &NamespacePath) -> Vec<u8> {
 
 /// What the keys of the drafts of `namespace` begin with.
 pub fn drafts(namespace: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(DRAFTS).text(namespace.as_str()).end().done()
+    KeyWriter::new(DRAFTS).part(namespace.as_str()).done()
 }
 
 /// Key of a draft.
@@ -261,7 +248,7 @@ pub fn draft(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
 
 /// What the keys of the revisions of a schema begin with.
 pub fn schemas(path: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(SCHEMAS).text(path.as_str()).end().done()
+    KeyWriter::new(SCHEMAS).part(path.as_str()).done()
 }
 
 /// Key of a revision of a schema.
@@ -281,9 +268,7 @@ pub fn api_key(name: &str) -> Vec<u8> {
 
 /// What the keys of the rows begin with that name the API keys whose text has this digest.
 pub fn api_keys_by_hash(hash: Digest) -> Vec<u8> {
-    let mut row = vec![API_KEYS_BY_HASH];
-    row.extend_from_slice(hash.as_bytes());
-    row
+    KeyWriter::new(API_KEYS_BY_HASH).digest(hash).done()
 }
 
 /// Key of the row that lists the API key `name` under the digest of its text.
@@ -299,26 +284,21 @@ pub fn delivery(id: &str) -> Vec<u8> {
 /// Key of the record of a webhook target.
 pub fn target_health(namespace: &NamespacePath, target: &str) -> Vec<u8> {
     KeyWriter::new(TARGET_HEALTH)
-        .text(namespace.as_str())
-        .end()
+        .part(namespace.as_str())
         .text(target)
         .done()
 }
 
 /// Key of an idempotency record.
 pub fn idempotency(key: Digest) -> Vec<u8> {
-    let mut row = vec![IDEMPOTENCY];
-    row.extend_from_slice(key.as_bytes());
-    row
+    KeyWriter::new(IDEMPOTENCY).digest(key).done()
 }
 
 /// Key of the row that lists an idempotency key by its end.
 pub fn idempotency_by_end(ends_at: Timestamp, key: Digest) -> Vec<u8> {
     // Times are never negative, so they sort as they are.
     let millis = u64::try_from(ends_at.as_millis()).unwrap_or(0);
-    let mut row = KeyWriter::new(IDEMPOTENCY_BY_END).number(millis).done();
-    row.extend_from_slice(key.as_bytes());
-    row
+    KeyWriter::new(IDEMPOTENCY_BY_END).number(millis).digest(key).done()
 }
 
 /// End and idempotency key of such a row.
@@ -332,10 +312,8 @@ pub fn ended_idempotency(row: &[u8]) -> Option<(Timestamp, Digest)> {
 /// What the keys of the versions of a key begin with.
 pub fn versions(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
     KeyWriter::new(VERSIONS)
-        .text(namespace.as_str())
-        .end()
-        .text(key.as_str())
-        .end()
+        .part(namespace.as_str())
+        .part(key.as_str())
         .done()
 }
 
@@ -374,7 +352,7 @@ pub fn requests_of_subtree(path: &NamespacePath, only_open: bool) -> Vec<u8> {
     } else {
         REQUESTS_OF_SUBTREE
     };
-    KeyWriter::new(prefix).text(path.as_str()).end().done()
+    KeyWriter::new(prefix).part(path.as_str()).done()
 }
 
 /// Key of the row that lists request `id`, submitted at log index `submitted`, under `path`.
@@ -387,7 +365,7 @@ pub fn request_of_subtree(path: &NamespacePath, only_open: bool, (submitted, id)
 
 /// What the keys of the open requests of `namespace` begin with.
 pub fn open_requests(namespace: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(OPEN_REQUESTS).text(namespace.as_str()).end().done()
+    KeyWriter::new(OPEN_REQUESTS).part(namespace.as_str()).done()
 }
 
 /// Id in a key of [`OPEN_REQUESTS`].
@@ -408,7 +386,7 @@ pub fn audit_event(index: u64, seq: u32) -> Vec<u8> {
 
 /// What the keys of the audit events of the subtree under `path` begin with.
 pub fn audit_of_subtree(path: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(AUDIT_OF_SUBTREE).text(path.as_str()).end().done()
+    KeyWriter::new(AUDIT_OF_SUBTREE).part(path.as_str()).done()
 }
 
 /// Key of the row that lists an audit event under `path`.
@@ -450,8 +428,13 @@ impl KeyWriter {
         self
     }
 
-    fn end(mut self) -> Self {
-        self.0.push(0);
+    /// A text, and the separator after it.
+    fn part(self, text: &str) -> Self {
+        self.text(text).byte(0)
+    }
+
+    fn digest(mut self, digest: Digest) -> Self {
+        self.0.extend_from_slice(digest.as_bytes());
         self
     }
 

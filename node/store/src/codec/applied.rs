@@ -36,9 +36,12 @@ impl AppliedRow {
     }
 }
 
-impl From<&AppliedRow> for AppliedBody {
-    fn from(row: &AppliedRow) -> Self {
-        let AppliedRow {
+impl Record for AppliedRow {
+    const KIND: Kind = Kind::Applied;
+    type Body = AppliedBody;
+
+    fn to_body(&self) -> AppliedBody {
+        let Self {
             last_applied,
             membership,
             replica_hash:
@@ -49,8 +52,8 @@ impl From<&AppliedRow> for AppliedBody {
                 },
             removed,
             kept,
-        } = row;
-        Self {
+        } = self;
+        AppliedBody {
             last_applied: last_applied.as_ref().map(Into::into),
             membership: Some(membership.into()),
             rolling: (*rolling != Digest::ZERO).then(|| digest_bytes(*rolling)),
@@ -64,51 +67,24 @@ impl From<&AppliedRow> for AppliedBody {
             kept: kept.clone(),
         }
     }
-}
-
-impl TryFrom<AppliedBody> for AppliedRow {
-    type Error = CodecError;
-    fn try_from(body: AppliedBody) -> Result<Self, CodecError> {
-        let AppliedBody {
-            last_applied,
-            membership,
-            rolling,
-            checkpoint_index,
-            checkpoint_hash,
-            rolling_version,
-            checkpoint_version,
-            removed,
-            kept,
-        } = body;
-        let rolling = optional_digest(rolling.as_deref(), "applied.rolling")?;
-        let hash = optional_digest(checkpoint_hash.as_deref(), "applied.checkpointHash")?;
-        Ok(Self {
-            last_applied: last_applied.map(Into::into),
-            membership: required(membership, "applied.membership")?.try_into()?,
-            replica_hash: ReplicaHash {
-                rolling: rolling.unwrap_or(Digest::ZERO),
-                version: rolling_version,
-                checkpoint: checkpoint_index.zip(hash).map(|(index, hash)| Checkpoint {
-                    index,
-                    hash,
-                    version: checkpoint_version,
-                }),
-            },
-            removed: removed.into_iter().collect(),
-            kept,
-        })
-    }
-}
-
-impl Record for AppliedRow {
-    const KIND: Kind = Kind::Applied;
-    type Body = AppliedBody;
-
-    fn to_body(&self) -> AppliedBody {
-        self.into()
-    }
 
     fn from_body(body: AppliedBody) -> Result<Self, CodecError> {
-        body.try_into()
+        let rolling = optional_digest(body.rolling.as_deref(), "applied.rolling")?;
+        let hash = optional_digest(body.checkpoint_hash.as_deref(), "applied.checkpointHash")?;
+        Ok(Self {
+            last_applied: body.last_applied.map(Into::into),
+            membership: required(body.membership, "applied.membership")?.try_into()?,
+            replica_hash: ReplicaHash {
+                rolling: rolling.unwrap_or(Digest::ZERO),
+                version: body.rolling_version,
+                checkpoint: body.checkpoint_index.zip(hash).map(|(index, hash)| Checkpoint {
+                    index,
+                    hash,
+                    version: body.checkpoint_version,
+                }),
+            },
+            removed: body.removed.into_iter().collect(),
+            kept: body.kept,
+        })
     }
 }

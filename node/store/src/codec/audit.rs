@@ -215,15 +215,10 @@ impl Record for AuditHead {
     }
 
     fn from_body(body: AuditHeadBody) -> Result<Self, CodecError> {
-        let AuditHeadBody {
-            count,
-            hash,
-            time: millis,
-        } = body;
         Ok(Self {
-            count,
-            hash: digest(&hash, "auditHead.hash")?,
-            time: time(millis),
+            count: body.count,
+            hash: digest(&body.hash, "auditHead.hash")?,
+            time: time(body.time),
         })
     }
 }

@@ -43,37 +43,25 @@ impl Record for ClusterRecord {
     }
 
     fn from_body(body: ClusterRecordBody) -> Result<Self, CodecError> {
-        let ClusterRecordBody {
-            cluster_id,
-            kubernetes_namespace,
-            name,
-            initialised_at,
-            identity,
-            recoveries,
-            version,
-            delegations,
-            governance_stamp,
-            governance_request,
-            identity_set_at,
-        } = body;
         Ok(Self {
-            cluster_id: id(&cluster_id, "cluster.clusterId")?,
-            kubernetes_namespace,
-            name,
-            initialised_at: time(initialised_at),
-            identity: read_optional(identity.as_ref(), "cluster.identity")?.unwrap_or_default(),
-            recoveries: recoveries
+            cluster_id: id(&body.cluster_id, "cluster.clusterId")?,
+            kubernetes_namespace: body.kubernetes_namespace,
+            name: body.name,
+            initialised_at: time(body.initialised_at),
+            identity: read_optional(body.identity.as_ref(), "cluster.identity")?.unwrap_or_default(),
+            recoveries: body
+                .recoveries
                 .iter()
                 .map(|recovery| recovery.read("cluster.recoveries"))
                 .collect::<Result<_, _>>()?,
             version: parsed(
-                u16::try_from(version.unwrap_or(FIRST_VERSION.into())),
+                u16::try_from(body.version.unwrap_or(FIRST_VERSION.into())),
                 "cluster.version",
             )?,
-            delegations: read_optional(delegations.as_ref(), "cluster.delegations")?.unwrap_or_default(),
-            governance_stamp: optional_digest(governance_stamp.as_deref(), "cluster.governanceStamp")?,
-            governance_request: optional_id(governance_request.as_deref(), "cluster.governanceRequest")?,
-            identity_set_at: identity_set_at.map(time),
+            delegations: read_optional(body.delegations.as_ref(), "cluster.delegations")?.unwrap_or_default(),
+            governance_stamp: optional_digest(body.governance_stamp.as_deref(), "cluster.governanceStamp")?,
+            governance_request: optional_id(body.governance_request.as_deref(), "cluster.governanceRequest")?,
+            identity_set_at: body.identity_set_at.map(time),
         })
     }
 
@@ -83,47 +71,29 @@ impl Record for ClusterRecord {
     }
 }
 
-impl From<&StampKey> for StampKeyBody {
-    fn from(key: &StampKey) -> Self {
-        let StampKey {
-            key_id,
-            public_key,
-            not_after,
-        } = key;
-        Self {
-            key_id: key_id.clone(),
-            public_key: public_key.clone(),
-            not_after: not_after.as_millis(),
-        }
-    }
-}
-
-impl TryFrom<StampKeyBody> for StampKey {
-    type Error = CodecError;
-    fn try_from(body: StampKeyBody) -> Result<Self, CodecError> {
-        let StampKeyBody {
-            key_id,
-            public_key,
-            not_after,
-        } = body;
-        Ok(Self {
-            key_id,
-            public_key,
-            not_after: time(not_after),
-        })
-    }
-}
-
 impl Record for StampKey {
     const KIND: Kind = Kind::StampKey;
     type Body = StampKeyBody;
 
     fn to_body(&self) -> StampKeyBody {
-        self.into()
+        let Self {
+            key_id,
+            public_key,
+            not_after,
+        } = self;
+        StampKeyBody {
+            key_id: key_id.clone(),
+            public_key: public_key.clone(),
+            not_after: not_after.as_millis(),
+        }
     }
 
     fn from_body(body: StampKeyBody) -> Result<Self, CodecError> {
-        body.try_into()
+        Ok(Self {
+            key_id: body.key_id,
+            public_key: body.public_key,
+            not_after: time(body.not_after),
+        })
     }
 }
 

@@ -6,13 +6,13 @@ use confman_core::proposal::{
     WithdrawCause, WithdrawRequest,
 };
 
-use super::CodecError;
 use super::document::read_optional;
 use super::field::{digest, digest_bytes, id, optional, repeated, required};
 use super::proto::{
     AuthenticatedReviewBody, DeclareNamespaceBody, DocumentBody, InitialiseClusterBody, ReleaseNamespaceBody,
     ReviewRequestBody, SubmitRequestBody, VerdictBody, WithdrawRequestBody,
 };
+use super::{CodecError, Record};
 
 impl From<&InitialiseCluster> for InitialiseClusterBody {
     fn from(command: &InitialiseCluster) -> Self {
@@ -33,7 +33,7 @@ impl From<&InitialiseCluster> for InitialiseClusterBody {
             name: name.clone(),
             root_admins: root_admins.iter().map(Into::into).collect(),
             workflow: Some((*workflow).into()),
-            stamp_key: stamp_key.as_ref().map(Into::into),
+            stamp_key: stamp_key.as_ref().map(Record::to_body),
             identity: (*identity != Identity::default()).then(|| DocumentBody::of(identity)),
             delegations: (!delegations.is_empty()).then(|| DocumentBody::of(delegations)),
             history_retention: history_retention.map(Into::into),
@@ -51,7 +51,7 @@ impl TryFrom<InitialiseClusterBody> for InitialiseCluster {
             root_admins: repeated(body.root_admins)?,
             workflow: required(body.workflow, "initialise.workflow")?.try_into()?,
             history_retention: body.history_retention.map(Into::into),
-            stamp_key: optional(body.stamp_key)?,
+            stamp_key: body.stamp_key.map(Record::from_body).transpose()?,
             identity: read_optional(body.identity.as_ref(), "initialise.identity")?.unwrap_or_default(),
             delegations: read_optional(body.delegations.as_ref(), "initialise.delegations")?.unwrap_or_default(),
         })
@@ -219,13 +219,7 @@ impl From<&WithdrawRequest> for WithdrawRequestBody {
 impl TryFrom<WithdrawRequestBody> for WithdrawRequest {
     type Error = CodecError;
     fn try_from(body: WithdrawRequestBody) -> Result<Self, CodecError> {
-        let WithdrawRequestBody {
-            request_id,
-            by_requester,
-            object_deleted,
-            by_actor,
-        } = body;
-        let cause = match (by_requester, by_actor, object_deleted) {
+        let cause = match (body.by_requester, body.by_actor, body.object_deleted) {
             (Some(review), None, false) => WithdrawCause::ByRequester(Box::new(review.try_into()?)),
             (None, Some(review), false) => WithdrawCause::ByActor(review.try_into()?),
             (None, None, true) => WithdrawCause::ObjectDeleted,
@@ -237,7 +231,7 @@ impl TryFrom<WithdrawRequestBody> for WithdrawRequest {
             }
         };
         Ok(Self {
-            request_id: id(&request_id, "withdraw.requestId")?,
+            request_id: id(&body.request_id, "withdraw.requestId")?,
             cause,
         })
     }

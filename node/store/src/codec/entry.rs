@@ -51,12 +51,11 @@ impl From<&ConfigValue> for ValueBody {
 impl TryFrom<ValueBody> for ConfigValue {
     type Error = CodecError;
     fn try_from(body: ValueBody) -> Result<Self, CodecError> {
-        let ValueBody {
-            value_type,
-            canonical,
-            protection,
-        } = body;
-        let parts = Self::from_parts(ValueType::from_tag(value_type)?, canonical, optional(protection)?);
+        let parts = Self::from_parts(
+            ValueType::from_tag(body.value_type)?,
+            body.canonical,
+            optional(body.protection)?,
+        );
         parsed(parts, "value.canonical")
     }
 }
@@ -87,30 +86,24 @@ impl Record for ConfigEntry {
     }
 
     fn from_body(body: ConfigEntryBody) -> Result<Self, CodecError> {
-        let ConfigEntryBody {
-            namespace,
-            key,
-            live,
-            last_version,
-            oldest_version,
-            meta,
-            rotation_noted,
-        } = body;
         Ok(Self {
-            namespace: id(&namespace, "entry.namespace")?,
-            key: id(&key, "entry.key")?,
-            live,
-            last_version,
-            oldest_version,
-            meta: read_optional(meta.as_ref(), "entry.meta")?.unwrap_or_default(),
-            rotation_noted,
+            namespace: id(&body.namespace, "entry.namespace")?,
+            key: id(&body.key, "entry.key")?,
+            live: body.live,
+            last_version: body.last_version,
+            oldest_version: body.oldest_version,
+            meta: read_optional(body.meta.as_ref(), "entry.meta")?.unwrap_or_default(),
+            rotation_noted: body.rotation_noted,
         })
     }
 }
 
-impl From<&Version> for VersionBody {
-    fn from(version: &Version) -> Self {
-        let Version {
+impl Record for Version {
+    const KIND: Kind = Kind::Version;
+    type Body = VersionBody;
+
+    fn to_body(&self) -> VersionBody {
+        let Self {
             namespace,
             key,
             number,
@@ -123,8 +116,8 @@ impl From<&Version> for VersionBody {
             position,
             is_sensitive,
             schema_revision,
-        } = version;
-        Self {
+        } = self;
+        VersionBody {
             namespace: namespace.to_string(),
             key: key.to_string(),
             number: *number,
@@ -139,11 +132,8 @@ impl From<&Version> for VersionBody {
             schema_revision: *schema_revision,
         }
     }
-}
 
-impl TryFrom<VersionBody> for Version {
-    type Error = CodecError;
-    fn try_from(body: VersionBody) -> Result<Self, CodecError> {
+    fn from_body(body: VersionBody) -> Result<Self, CodecError> {
         Ok(Self {
             namespace: id(&body.namespace, "version.namespace")?,
             key: id(&body.key, "version.key")?,
@@ -158,18 +148,5 @@ impl TryFrom<VersionBody> for Version {
             is_sensitive: body.is_sensitive,
             schema_revision: body.schema_revision,
         })
-    }
-}
-
-impl Record for Version {
-    const KIND: Kind = Kind::Version;
-    type Body = VersionBody;
-
-    fn to_body(&self) -> VersionBody {
-        self.into()
-    }
-
-    fn from_body(body: VersionBody) -> Result<Self, CodecError> {
-        body.try_into()
     }
 }

@@ -23,15 +23,10 @@ impl Record for Identity {
     }
 
     fn from_body(body: IdentityBody) -> Result<Self, CodecError> {
-        let IdentityBody {
-            node_id,
-            incarnation,
-            cluster_id,
-        } = body;
         Ok(Self {
-            node_id,
-            incarnation,
-            cluster_id: optional_id(cluster_id.as_deref(), "identity.clusterId")?,
+            node_id: body.node_id,
+            incarnation: body.incarnation,
+            cluster_id: optional_id(body.cluster_id.as_deref(), "identity.clusterId")?,
         })
     }
 }
@@ -59,27 +54,21 @@ impl Record for SnapshotManifest {
                 crc32c: *crc32c,
             });
         SnapshotManifestBody {
-            applied: Some((&applied).into()),
+            applied: Some(applied.to_body()),
             files: files.collect(),
         }
     }
 
     fn from_body(body: SnapshotManifestBody) -> Result<Self, CodecError> {
         let SnapshotManifestBody { applied, files } = body;
-        let AppliedRow {
-            last_applied,
-            membership,
-            replica_hash: _,
-            removed: _,
-            kept: _,
-        } = required(applied, "snapshot.applied")?.try_into()?;
+        let applied = AppliedRow::from_body(required(applied, "snapshot.applied")?)?;
         let files = files
             .into_iter()
             .map(|SnapshotFileBody { name, length, crc32c }| SnapshotFile { name, length, crc32c });
         Ok(Self {
             meta: SnapshotMeta {
-                last_log_id: last_applied,
-                last_membership: membership,
+                last_log_id: applied.last_applied,
+                last_membership: applied.membership,
             },
             files: files.collect(),
         })

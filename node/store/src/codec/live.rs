@@ -23,7 +23,7 @@ impl Record for LiveRow {
     fn to_body(&self) -> LiveRowBody {
         match self {
             Self::Inline(version) => LiveRowBody {
-                inline: Some(version.as_ref().into()),
+                inline: Some(version.to_body()),
                 stored: None,
             },
             Self::Stored(number) => LiveRowBody {
@@ -35,7 +35,7 @@ impl Record for LiveRow {
 
     fn from_body(body: LiveRowBody) -> Result<Self, CodecError> {
         match body.inline {
-            Some(version) => Ok(Self::Inline(Box::new(version.try_into()?))),
+            Some(version) => Ok(Self::Inline(Box::new(Version::from_body(version)?))),
             None => Ok(Self::Stored(required(body.stored, "live.stored")?)),
         }
     }

@@ -54,19 +54,14 @@ impl From<Workflow> for WorkflowBody {
 impl TryFrom<WorkflowBody> for Workflow {
     type Error = CodecError;
     fn try_from(body: WorkflowBody) -> Result<Self, CodecError> {
-        let WorkflowBody {
-            require_approval,
-            min_approvers,
-            publish,
-            rollback,
-            channels,
-        } = body;
         Ok(Self {
-            require_approval,
-            min_approvers: small(min_approvers, "workflow.minApprovers")?,
-            publish: publish.map(PublishMode::from_tag).transpose()?,
-            rollback: rollback.map(RollbackMode::from_tag).transpose()?,
-            channels: channels.map(|ChannelsBody { kubernetes, http }| Channels { kubernetes, http }),
+            require_approval: body.require_approval,
+            min_approvers: small(body.min_approvers, "workflow.minApprovers")?,
+            publish: body.publish.map(PublishMode::from_tag).transpose()?,
+            rollback: body.rollback.map(RollbackMode::from_tag).transpose()?,
+            channels: body
+                .channels
+                .map(|ChannelsBody { kubernetes, http }| Channels { kubernetes, http }),
         })
     }
 }
@@ -88,15 +83,10 @@ impl From<&Claim> for ClaimBody {
 
 impl From<ClaimBody> for Claim {
     fn from(body: ClaimBody) -> Self {
-        let ClaimBody {
-            kubernetes_namespace,
-            name,
-            uid,
-        } = body;
         Self {
-            kubernetes_namespace,
-            name,
-            uid,
+            kubernetes_namespace: body.kubernetes_namespace,
+            name: body.name,
+            uid: body.uid,
         }
     }
 }
@@ -131,26 +121,18 @@ impl From<&Governance> for GovernanceBody {
 impl TryFrom<GovernanceBody> for Governance {
     type Error = CodecError;
     fn try_from(body: GovernanceBody) -> Result<Self, CodecError> {
-        let GovernanceBody {
-            owner,
-            inherit,
-            roles,
-            workflow,
-            schema,
-            history_retention,
-            goes_with_object,
-        } = body;
-        let roles = roles
+        let roles = body
+            .roles
             .into_iter()
             .map(|RoleBody { role, subjects }| Ok((Role::from_tag(role)?, repeated(subjects)?)));
         Ok(Self {
-            owner,
-            inherit,
+            owner: body.owner,
+            inherit: body.inherit,
             roles: roles.collect::<Result<_, CodecError>>()?,
-            workflow: optional(workflow)?,
-            schema: read_optional(schema.as_ref(), "governance.schema")?,
-            history_retention: history_retention.map(Into::into),
-            goes_with_object,
+            workflow: optional(body.workflow)?,
+            schema: read_optional(body.schema.as_ref(), "governance.schema")?,
+            history_retention: body.history_retention.map(Into::into),
+            goes_with_object: body.goes_with_object,
         })
     }
 }
@@ -177,20 +159,13 @@ impl From<&NamespaceSettings> for SettingsBody {
 impl TryFrom<SettingsBody> for NamespaceSettings {
     type Error = CodecError;
     fn try_from(body: SettingsBody) -> Result<Self, CodecError> {
-        let SettingsBody {
-            display_name,
-            description,
-            governance,
-            labels,
-            webhooks,
-        } = body;
-        let webhooks = webhooks.iter().map(|webhook| webhook.read("settings.webhooks"));
+        let webhooks = body.webhooks.iter().map(|webhook| webhook.read("settings.webhooks"));
         Ok(Self {
-            display_name,
-            description,
-            labels,
+            display_name: body.display_name,
+            description: body.description,
+            labels: body.labels,
             webhooks: webhooks.collect::<Result<_, _>>()?,
-            governance: required(governance, "settings.governance")?.try_into()?,
+            governance: required(body.governance, "settings.governance")?.try_into()?,
         })
     }
 }

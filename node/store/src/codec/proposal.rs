@@ -55,26 +55,19 @@ impl Record for Proposal {
     }
 
     fn from_body(body: ProposalBody) -> Result<Self, CodecError> {
-        let ProposalBody {
-            proposed_at,
-            trace_id,
-            idempotency_key,
-            fingerprint,
-            command,
-        } = body;
         // A command that this program does not know decodes as none at all; the envelope's version should have said so.
-        let command = command.ok_or(CodecError::UnknownVariant {
+        let command = body.command.ok_or(CodecError::UnknownVariant {
             what: "command",
             found: 0,
         })?;
-        let key = optional_digest(idempotency_key.as_deref(), "proposal.idempotencyKey")?;
-        let fingerprint = optional_digest(fingerprint.as_deref(), "proposal.fingerprint")?;
+        let key = optional_digest(body.idempotency_key.as_deref(), "proposal.idempotencyKey")?;
+        let fingerprint = optional_digest(body.fingerprint.as_deref(), "proposal.fingerprint")?;
         let idempotency = key
             .zip(fingerprint)
             .map(|(key, fingerprint)| Idempotency { key, fingerprint });
         Ok(Self {
-            proposed_at: time(proposed_at),
-            trace_id,
+            proposed_at: time(body.proposed_at),
+            trace_id: body.trace_id,
             idempotency,
             command: command.try_into()?,
         })

@@ -121,15 +121,10 @@ impl From<&RequestObject> for RequestObjectBody {
 
 impl From<RequestObjectBody> for RequestObject {
     fn from(body: RequestObjectBody) -> Self {
-        let RequestObjectBody {
-            kubernetes_namespace,
-            name,
-            requested_by_username,
-        } = body;
         Self {
-            kubernetes_namespace,
-            name,
-            requested_by_username,
+            kubernetes_namespace: body.kubernetes_namespace,
+            name: body.name,
+            requested_by_username: body.requested_by_username,
         }
     }
 }

@@ -63,14 +63,10 @@ impl From<&Vote> for VoteBody {
 
 impl From<VoteBody> for Vote {
     fn from(body: VoteBody) -> Self {
-        let VoteBody {
-            term,
-            node_id,
-            committed,
-        } = body;
+        let (term, node_id) = (body.term, body.node_id);
         Self {
             leader_id: LeaderId { term, node_id },
-            committed,
+            committed: body.committed,
         }
     }
 }
@@ -153,10 +149,16 @@ impl From<&Entry> for EntryBody {
     }
 }
 
-impl EntryBody {
-    /// The entry. (`TryFrom` is taken: openraft's entry is generic.)
-    pub(super) fn into_entry(self) -> Result<Entry, CodecError> {
-        let Self { log_id, payload } = self;
+impl Record for Entry {
+    const KIND: Kind = Kind::LogEntry;
+    type Body = EntryBody;
+
+    fn to_body(&self) -> EntryBody {
+        self.into()
+    }
+
+    fn from_body(body: EntryBody) -> Result<Self, CodecError> {
+        let EntryBody { log_id, payload } = body;
         let payload = match payload {
             Some(PayloadBody::Blank(_)) => EntryPayload::Blank,
             Some(PayloadBody::Normal(bytes)) => EntryPayload::Normal(EncodedProposal::from_verified(bytes)),
@@ -172,19 +174,6 @@ impl EntryBody {
             log_id: required(log_id, "entry.logId")?.into(),
             payload,
         })
-    }
-}
-
-impl Record for Entry {
-    const KIND: Kind = Kind::LogEntry;
-    type Body = EntryBody;
-
-    fn to_body(&self) -> EntryBody {
-        self.into()
-    }
-
-    fn from_body(body: EntryBody) -> Result<Self, CodecError> {
-        body.into_entry()
     }
 }
 

@@ -5,9 +5,9 @@ use confman_core::stamp::{
     GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampKeyStatement, StampedUser,
 };
 
-use super::CodecError;
 use super::field::{Tagged, digest, digest_bytes, id, optional_digest, required, tags, time};
 use super::proto::{SignedGovernanceBody, SignedRequesterBody, SignedReviewBody, SignedStampKeyBody, StampedUserBody};
+use super::{CodecError, Record};
 
 tags!(Decision, "decision": Approve = 1, Reject = 2, Withdraw = 3, Publish = 4);
 
@@ -194,7 +194,7 @@ impl From<&Signed<StampKeyStatement>> for SignedStampKeyBody {
             key_id: key_id.clone(),
             signature: signature.clone(),
             cluster_id: cluster_id.to_string(),
-            key: Some(key.into()),
+            key: Some(key.to_body()),
         }
     }
 }
@@ -205,7 +205,7 @@ impl TryFrom<SignedStampKeyBody> for Signed<StampKeyStatement> {
         Ok(Self {
             statement: StampKeyStatement {
                 cluster_id: id(&body.cluster_id, "stampKey.clusterId")?,
-                key: required(body.key, "stampKey.key")?.try_into()?,
+                key: Record::from_body(required(body.key, "stampKey.key")?)?,
             },
             key_id: body.key_id,
             signature: body.signature,

@@ -6,7 +6,6 @@ use bytes::Bytes;
 use openraft::raft::StreamAppendError;
 
 use super::field::required;
-use super::proto::EntryBody;
 pub use super::proto::{
     AnswerBody, AppendAnswerBody, AppendRequestBody, SnapshotChunkBody, TransferRequestBody, VoteRequestBody,
     VoteResponseBody,
@@ -63,7 +62,7 @@ impl Record for AppendRequest {
     }
 
     fn from_body(body: AppendRequestBody) -> Result<Self, CodecError> {
-        let entries = body.entries.into_iter().map(EntryBody::into_entry);
+        let entries = body.entries.into_iter().map(Record::from_body);
         Ok(Self {
             vote: required(body.vote, "append.vote")?.into(),
             prev_log_id: body.prev_log_id.map(Into::into),
@@ -259,18 +258,13 @@ impl Record for Answer {
     }
 
     fn from_body(body: AnswerBody) -> Result<Self, CodecError> {
-        let AnswerBody {
-            position,
-            outcome,
-            rejection,
-        } = body;
-        let verdict: Option<Verdict> = match (outcome, rejection) {
+        let verdict: Option<Verdict> = match (body.outcome, body.rejection) {
             (Some(outcome), _) => Some(Ok(from_json(&outcome)?)),
             (None, Some(rejection)) => Some(Err(from_json(&rejection)?)),
             (None, None) => None,
         };
         Ok(Self {
-            position: required(position, "answer.position")?.into(),
+            position: required(body.position, "answer.position")?.into(),
             verdict,
         })
     }

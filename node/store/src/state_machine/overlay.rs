@@ -168,24 +168,6 @@ impl View<Overlay> {
             }
             Change::PutRequest(request) => return self.put_request(&request),
             Change::AppendAudit(event) => return self.append_audit(&event),
-            change @ (Change::DeleteVersion { .. }
-            | Change::PutContentRevision { .. }
-            | Change::PutDraft(_)
-            | Change::DeleteDraft { .. }
-            | Change::PutSchema(_)
-            | Change::PutApiKey(_)
-            | Change::PutDelivery(_)
-            | Change::DeleteDelivery { .. }
-            | Change::PutTargetHealth(_)
-            | Change::PutIdempotency(_)
-            | Change::DeleteIdempotency { .. }) => self.write_row(change),
-        }
-        Ok(())
-    }
-
-    /// Changes of one row and nothing else.
-    fn write_row(&mut self, change: Change) {
-        match change {
             Change::DeleteVersion { namespace, key, number } => {
                 self.delete(keys::version(&namespace, &key, number));
             }
@@ -218,19 +200,8 @@ impl View<Overlay> {
                 self.delete(keys::idempotency_by_end(ends_at, key));
                 self.delete(keys::idempotency(key));
             }
-            Change::PutCluster(_)
-            | Change::PutStampKey(_)
-            | Change::PutNonce { .. }
-            | Change::PutAppliedSpec { .. }
-            | Change::PutNamespace(_)
-            | Change::DeleteNamespace(_)
-            | Change::PutClaim { .. }
-            | Change::DeleteClaim { .. }
-            | Change::PutEntry(_)
-            | Change::PutVersion(_)
-            | Change::PutRequest(_)
-            | Change::AppendAudit(_) => {}
         }
+        Ok(())
     }
 
     /// The row of the live value, and one of its own for an entry that has more to say.

@@ -59,10 +59,10 @@ impl SnapshotView<'_> {
         mut take: impl FnMut(&AuditEvent) -> Take,
     ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
         let of_all = path.is_root();
-        let (family, prefix) = if of_all {
-            (Family::Audit, vec![keys::AUDIT_EVENTS])
+        let prefix = if of_all {
+            vec![keys::AUDIT_EVENTS]
         } else {
-            (Family::Audit, keys::audit_of_subtree(path))
+            keys::audit_of_subtree(path)
         };
         let key = |at: AuditPosition| {
             if of_all {
@@ -71,7 +71,7 @@ impl SnapshotView<'_> {
                 keys::audit_in_subtree(path, at.index, at.seq)
             }
         };
-        let mut scan = Scan::prefix(family, prefix);
+        let mut scan = Scan::prefix(Family::Audit, prefix);
         scan.order = range.order;
         match range.from {
             Bound::Included(at) => scan.from = key(at),
