@@ -5,11 +5,12 @@ use std::fmt::Debug;
 use std::path::PathBuf;
 
 use confman_api::causes::with_causes;
-use confman_crds::{ConfigNamespace, PublishRequest};
+use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use k8s_openapi::NamespaceResourceScope;
 use kube::api::ListParams;
 use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::{Api, Client, Config, Resource};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::failure::{Failure, Kind, kubernetes};
@@ -86,6 +87,16 @@ pub(crate) struct Options {
     pub(crate) token: Option<String>,
 }
 
+/// A namespaced kind that can be read and watched.
+pub(crate) trait Object:
+    Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Send + 'static
+{
+}
+
+impl Object for ConfigNamespace {}
+impl Object for ConfmanCluster {}
+impl Object for PublishRequest {}
+
 /// A Kubernetes namespace, and who works in it.
 pub(crate) struct Connection {
     pub(crate) client: Client,
@@ -119,19 +130,18 @@ impl Connection {
         })
     }
 
-    /// Our objects, and others, in the Kubernetes namespace.
-    pub(crate) fn api<K>(&self) -> Api<K>
-    where
-        K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
-    {
+    /// Prints `data`, or for people what `text` makes of it.
+    pub(crate) fn print(&self, data: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), Failure> {
+        self.options.output.print(data, text)
+    }
+
+    /// Our objects in the Kubernetes namespace.
+    pub(crate) fn api<K: Object>(&self) -> Api<K> {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
     /// Every object of a kind.
-    pub(crate) async fn list<K>(&self) -> Result<Vec<K>, Failure>
-    where
-        K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + DeserializeOwned + Debug,
-    {
+    pub(crate) async fn list<K: Object>(&self) -> Result<Vec<K>, Failure> {
         let listed = self.api::<K>().list(&ListParams::default()).await;
         let what = format!("list {} in namespace {}", K::plural(&()), self.namespace);
         listed.map(|list| list.items).map_err(|error| kubernetes(&what, &error))
@@ -180,10 +190,7 @@ impl Connection {
     }
 
     /// One config namespace or cluster.
-    pub(crate) async fn named<K>(&self, name: &str) -> Result<K, Failure>
-    where
-        K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + DeserializeOwned + Debug,
-    {
+    pub(crate) async fn named<K: Object>(&self, name: &str) -> Result<K, Failure> {
         let kind = K::kind(&());
         let found = self.api::<K>().get_opt(name).await;
         let found = found.map_err(|error| kubernetes(&format!("read {kind} {name}"), &error))?;

@@ -1,7 +1,5 @@
 //! Looser governance of a config namespace or a cluster: it waits until other admins agree, in the status of its object.
 
-use std::fmt::Debug;
-
 use confman_api::ids::RequestId;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
@@ -9,13 +7,11 @@ use confman_crds::{
     ClusterRef, ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP, PendingGovernance, RefusedReview, Review,
 };
 use confman_translate::pending::is_cut;
-use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::{Resource, ResourceExt as _};
+use kube::ResourceExt as _;
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 
-use crate::connection::Connection;
+use crate::connection::{Connection, Object};
 use crate::difference::unified;
 use crate::failure::{Failure, Kind};
 use crate::nodes::Nodes;
@@ -26,15 +22,7 @@ use crate::table::{Table, WAITING};
 use crate::text::{excerpt, plain};
 
 /// A kind with governance: what loosens it waits in the status of the object.
-pub(crate) trait Governed:
-    Resource<DynamicType = (), Scope = NamespaceResourceScope>
-    + Clone
-    + Debug
-    + DeserializeOwned
-    + Serialize
-    + Send
-    + 'static
-{
+pub(crate) trait Governed: Object + Serialize {
     /// What a command calls the kind.
     const WORD: &'static str;
 

@@ -9,7 +9,7 @@ use confman_api::client::{Client, ClientError, ClientOptions, Credential};
 use confman_api::listing::{Page, Paging};
 use confman_crds::{ClusterRef, ConfmanCluster};
 use k8s_openapi::api::core::v1::Pod;
-use kube::api::{ListParams, Portforwarder};
+use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use tokio::io::copy_bidirectional;
 use tokio::net::TcpListener;
@@ -130,7 +130,8 @@ async fn forward(connection: &Connection, cluster: &ConfmanCluster) -> Result<So
     let pod = ready_pod(&pods, cluster).await?;
     let what = format!("forward a port to pod {pod}");
     // The first connection is made at once: it says whether one may.
-    let mut opened = Some(open(&pods, &pod).await.map_err(|error| kubernetes(&what, &error))?);
+    let first = pods.portforward(&pod, &[PORT]).await;
+    let mut opened = Some(first.map_err(|error| kubernetes(&what, &error))?);
     let unable = |error| Kind::Fault.because(format!("cannot open a port on the loopback: {error}"));
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(unable)?;
     let address = listener.local_addr().map_err(unable)?;
@@ -141,7 +142,7 @@ async fn forward(connection: &Connection, cluster: &ConfmanCluster) -> Result<So
         while let Ok((mut here, _)) = listener.accept().await {
             let forwarder = match opened.take() {
                 Some(forwarder) => Ok(forwarder),
-                None => open(&pods, &pod).await,
+                None => pods.portforward(&pod, &[PORT]).await,
             };
             // Where that fails, the connection ends unanswered, and the caller is told so.
             let Some(mut there) = forwarder.ok().and_then(|mut forwarder| forwarder.take_stream(PORT)) else {
@@ -160,19 +161,12 @@ async fn forward(connection: &Connection, cluster: &ConfmanCluster) -> Result<So
     Ok(address)
 }
 
-async fn open(pods: &Api<Pod>, pod: &str) -> kube::Result<Portforwarder> {
-    pods.portforward(pod, &[PORT]).await
-}
-
 /// A pod that serves; the leader's if it does, which has seen everything.
 async fn ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<String, Failure> {
     let name = cluster.name_any();
     let of_cluster = format!("app.kubernetes.io/name=confman,app.kubernetes.io/instance={name}");
     let found = pods.list(&ListParams::default().labels(&of_cluster)).await;
-    let found = found.map_err(|error| {
-        let what = format!("find the pods of {name}");
-        kubernetes(&what, &error)
-    })?;
+    let found = found.map_err(|error| kubernetes(&format!("find the pods of {name}"), &error))?;
     let ready = found.items.iter().filter(|pod| is_ready(pod)).map(Pod::name_any);
     let leader = cluster.status.as_ref().and_then(|status| status.leader.clone());
     ready.max_by_key(|pod| Some(pod) == leader.as_ref()).ok_or_else(|| {

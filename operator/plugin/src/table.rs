@@ -27,6 +27,11 @@ pub(crate) struct Cell {
 }
 
 impl Cell {
+    /// Of a value that may be missing; empty then.
+    pub(crate) fn optional(value: Option<impl ToString>) -> Self {
+        value.map(|value| value.to_string()).unwrap_or_default().into()
+    }
+
     /// In a style.
     pub(crate) fn styled(text: impl AsRef<str>, style: Style) -> Self {
         Self {

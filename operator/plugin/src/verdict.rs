@@ -1,6 +1,5 @@
 //! What the cluster says to a request or a review: waited for, and told in a sentence.
 
-use std::fmt::Debug;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
@@ -8,12 +7,10 @@ use confman_api::causes::with_causes;
 use confman_crds::{PublishRequest, PublishRequestStatus, RefusedReview, Review};
 use futures::StreamExt as _;
 use jiff::SignedDuration;
-use k8s_openapi::NamespaceResourceScope;
+use kube::ResourceExt as _;
 use kube::runtime::{WatchStreamExt as _, watcher};
-use kube::{Resource, ResourceExt as _};
-use serde::de::DeserializeOwned;
 
-use crate::connection::Connection;
+use crate::connection::{Connection, Object};
 use crate::failure::{Failure, Kind};
 use crate::output::Progress;
 use crate::request::{approvals, state, who_can_approve, why_stalled};
@@ -64,16 +61,13 @@ pub(crate) async fn wait(
 
 /// Waits until `look` finds an answer in the object `name`, and says where it stands meanwhile. `advice` is the command that says why it
 /// takes so long.
-pub(crate) async fn follow<K>(
+pub(crate) async fn follow<K: Object>(
     connection: &Connection,
     name: &str,
     advice: &str,
     timeout: Option<Duration>,
     look: impl Fn(&K) -> Look,
-) -> Result<Told<K>, Failure>
-where
-    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + DeserializeOwned + Debug + Send + 'static,
-{
+) -> Result<Told<K>, Failure> {
     let mut progress = Progress::default();
     let waited = async {
         let changes = watcher::watch_object(connection.api::<K>(), name).default_backoff();

@@ -46,10 +46,7 @@ pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Fai
         return Err(Kind::NotFound.because(format!("there is no event of {} that you may see", place.path())));
     }
     let wide = connection.options.output.is_wide();
-    connection
-        .options
-        .output
-        .print(&json!({"items": events}), || table(&events, wide))
+    connection.print(&json!({"items": events}), || table(&events, wide))
 }
 
 /// The newest events of a namespace with everything below it, or of one key.
@@ -116,7 +113,7 @@ fn conclude(connection: &Connection, chain: &Chain, end: &AuditEnd) -> Result<()
         );
         return Err(Kind::Alarm.because(message));
     }
-    connection.options.output.print(end, || {
+    connection.print(end, || {
         format!(
             "{GOOD}The audit trail is whole:{GOOD:#} {} events, {} of them not shown to you.\nIt ends with {}\n\
              {QUIET}Keep this line: a trail that is whole and does not hold this event any more was made anew.{QUIET:#}\n",
@@ -139,13 +136,12 @@ fn table(events: &[AuditEventView], wide: bool) -> String {
             action.as_str().unwrap_or_default().into(),
             event.actor.principal.to_string().into(),
             place.unwrap_or_else(|| resource.namespace.to_string()).into(),
-            version.map(|version| version.to_string()).unwrap_or_default().into(),
+            Cell::optional(version),
             excerpt(event.comment.as_deref().unwrap_or_default(), 50).into(),
         ];
         if wide {
-            let request = event.workflow.as_ref().map(|workflow| workflow.request_id.to_string());
-            row.push(request.unwrap_or_default().into());
-            row.push(event.id.as_str().into());
+            let request = event.workflow.as_ref().map(|workflow| &workflow.request_id);
+            row.extend([Cell::optional(request), event.id.as_str().into()]);
         }
         table.row(row);
     }

@@ -2,20 +2,17 @@
 
 mod governance;
 
-use std::fmt::Debug;
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, Review};
 use jiff::Timestamp;
-use k8s_openapi::NamespaceResourceScope;
+use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
-use kube::{Resource, ResourceExt as _};
-use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::review::waits_for;
-use crate::connection::Connection;
+use crate::connection::{Connection, Object};
 use crate::difference::{Difference, describe};
 use crate::failure::{Failure, Kind, kubernetes};
 use crate::governance::Address;
@@ -167,10 +164,7 @@ pub(crate) async fn decide(
         verdict::of_review(now, &person.name, decision, before)
     })
     .await?;
-    connection
-        .options
-        .output
-        .print(&told.object, || told.sentence.clone() + "\n")
+    connection.print(&told.object, || told.sentence.clone() + "\n")
 }
 
 /// How many steps the cluster has recorded.
@@ -185,16 +179,13 @@ fn is_there(reviews: &[Review], (reviewer, decision, digest): (&str, Decision, &
 
 /// Adds what the reviewer said to the `reviews` of the object `name`, or replaces their own, by a JSON patch (RFC 6902). It fails if
 /// what waits is not the one that was read: its digest is at `digest_path`. The object as it is then.
-async fn write_review<K>(
+async fn write_review<K: Object>(
     connection: &Connection,
     (name, digest_path): (&str, &str),
     reviews: &[Review],
     (reviewer, decision, digest): (&str, Decision, &str),
     remark: &Remark,
-) -> Result<K, Failure>
-where
-    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + DeserializeOwned + Debug,
-{
+) -> Result<K, Failure> {
     let mut review = json!({"reviewer": reviewer, "decision": decision.name(), "reviewedDigest": digest});
     if let Some(comment) = &remark.comment {
         review["comment"] = json!(comment);

@@ -40,7 +40,7 @@ struct Explanation {
 pub(crate) async fn run(connection: &Connection, args: &Explain) -> Result<(), Failure> {
     let object = chosen::request(connection, args.name.as_deref(), ("is open", |_: &_, _: &_| true)).await?;
     let explanation = explain(&object);
-    connection.options.output.print(&explanation, || render(&explanation))
+    connection.print(&explanation, || render(&explanation))
 }
 
 fn explain(object: &PublishRequest) -> Explanation {

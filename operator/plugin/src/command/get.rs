@@ -59,13 +59,10 @@ pub(crate) async fn run(connection: &Connection, args: &Get) -> Result<(), Failu
 async fn list(connection: &Connection, nodes: &Nodes, namespace: &NamespacePath) -> Result<(), Failure> {
     let values = all(async |paging| nodes.client.effective(namespace, &paging).await).await;
     let values = values.map_err(|error| nodes.failure(&format!("read {namespace}"), &error))?;
-    connection
-        .options
-        .output
-        .print(&json!({"items": values}), || match values.as_slice() {
-            [] => format!("{namespace} has no values.\n"),
-            values => table(values),
-        })
+    connection.print(&json!({"items": values}), || match values.as_slice() {
+        [] => format!("{namespace} has no values.\n"),
+        values => table(values),
+    })
 }
 
 fn write_value(value: &EffectiveValueView) -> Result<(), Failure> {

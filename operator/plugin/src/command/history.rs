@@ -98,25 +98,11 @@ fn table(versions: &[VersionView], requesters: &BTreeMap<RequestId, Principal>, 
             number,
             value.into(),
             version.published_at.to_string().into(),
-            requester.map(Principal::to_string).unwrap_or_default().into(),
+            Cell::optional(requester),
             approvers.join(", ").into(),
         ];
         if wide {
-            row.push(
-                version
-                    .request_id
-                    .as_ref()
-                    .map(ToString::to_string)
-                    .unwrap_or_default()
-                    .into(),
-            );
-            row.push(
-                version
-                    .digest
-                    .map(|digest| digest.to_string())
-                    .unwrap_or_default()
-                    .into(),
-            );
+            row.extend([Cell::optional(request), Cell::optional(version.digest)]);
         }
         table.row(row);
     }

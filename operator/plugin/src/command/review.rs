@@ -59,8 +59,7 @@ async fn show_governance<K: Governed>(connection: &Connection, name: &str) -> Re
     let Standing { path, pending, .. } = object.standing();
     let pending = pending.ok_or_else(|| nothing_waits(&object.address()))?;
     let change = Change::of(connection, &object, pending).await?;
-    let output = connection.options.output;
-    output.print(&object, || change.describe(&object.address(), path, pending))
+    connection.print(&object, || change.describe(&object.address(), path, pending))
 }
 
 async fn show(connection: &Connection, name: &str) -> Result<(), Failure> {

@@ -67,10 +67,7 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
         namespaces,
         open_requests,
     };
-    connection
-        .options
-        .output
-        .print(&status, || render(&status, Timestamp::now()))
+    connection.print(&status, || render(&status, Timestamp::now()))
 }
 
 /// What nodes say of themselves is for admins of the whole cluster: without it the rest is still worth showing.
@@ -122,7 +119,7 @@ fn summary(cluster: &ConfmanCluster) -> String {
         )
         .into(),
         status.leader.unwrap_or_else(|| "none".to_owned()).into(),
-        status.term.map(|term| term.to_string()).unwrap_or_default().into(),
+        Cell::optional(status.term),
         reason,
     ]);
     table.to_string()
@@ -171,10 +168,7 @@ fn nodes(cluster: &Cluster) -> String {
             member.name.as_str().into(),
             member.role.as_str().into(),
             lag,
-            report
-                .map(|report| bytes(report.disk.free_bytes))
-                .unwrap_or_default()
-                .into(),
+            Cell::optional(report.map(|report| bytes(report.disk.free_bytes))),
             member.version.clone().unwrap_or_default().into(),
         ]);
     }

@@ -92,10 +92,7 @@ pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wai
     } else {
         accepted
     };
-    connection
-        .options
-        .output
-        .print(&told.object, || told.sentence.clone() + "\n")
+    connection.print(&told.object, || told.sentence.clone() + "\n")
 }
 
 /// Waits until the cluster has taken the request `name`, or has refused it.

@@ -47,7 +47,7 @@ pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Fail
         branches.entry(key.namespace.to_string()).or_default().push(key);
     }
     let data = json!({"namespaces": paths, "keys": keys});
-    connection.options.output.print(&data, || draw(top.as_str(), &branches))
+    connection.print(&data, || draw(top.as_str(), &branches))
 }
 
 /// One namespace with its keys, then the namespaces below it.

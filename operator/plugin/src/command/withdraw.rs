@@ -27,30 +27,21 @@ pub(crate) struct Withdraw {
 pub(crate) async fn run(connection: &Connection, args: &Withdraw) -> Result<(), Failure> {
     let is_own = |request: &PublishRequest, person: &Person| requester(request) == person.name;
     let object = chosen::request(connection, args.name.as_deref(), ("of yours is open", is_own)).await?;
-    if digest_of(&object).is_empty() {
+    let digest = digest_of(&object);
+    if digest.is_empty() {
         delete(connection, &object).await?;
         let told = || format!("{}: deleted; the cluster had not taken it\n", object.name_any());
-        return connection.options.output.print(&object, told);
+        return connection.print(&object, told);
     }
-    decide(
-        connection,
-        &object,
-        Decision::Withdraw,
-        &digest_of(&object),
-        &args.remark,
-    )
-    .await
+    decide(connection, &object, Decision::Withdraw, &digest, &args.remark).await
 }
 
 /// Deletes a request that the cluster has not taken. If it does so meanwhile, this withdraws it.
 pub(super) async fn delete(connection: &Connection, object: &PublishRequest) -> Result<(), Failure> {
-    let this_one = DeleteParams {
-        preconditions: Some(Preconditions {
-            uid: object.uid(),
-            resource_version: None,
-        }),
-        ..DeleteParams::default()
-    };
+    let this_one = DeleteParams::default().preconditions(Preconditions {
+        uid: object.uid(),
+        resource_version: None,
+    });
     let name = object.name_any();
     let deleted = connection.api::<PublishRequest>().delete(&name, &this_one).await;
     deleted.map_err(|error| kubernetes(&format!("delete {name}"), &error))?;

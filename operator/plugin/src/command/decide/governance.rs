@@ -56,8 +56,7 @@ pub(super) async fn run<K: Governed>(
         verdict(now, &person, decision, digest)
     })
     .await?;
-    let output = connection.options.output;
-    output.print(&told.object, || told.sentence.clone() + "\n")
+    connection.print(&told.object, || told.sentence.clone() + "\n")
 }
 
 /// What came of the review of `digest` by `person`.
