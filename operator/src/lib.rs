@@ -11,6 +11,7 @@ pub mod error;
 pub mod names;
 pub mod node_client;
 pub mod runtime;
+mod secret;
 pub mod stamp_keys;
 pub mod tasks;
 pub mod telemetry;

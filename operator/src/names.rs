@@ -28,6 +28,11 @@ pub fn cluster_id(cluster: &ConfmanCluster) -> String {
         .unwrap_or(first)
 }
 
+/// Whether the status of `cluster` records that it was bootstrapped.
+pub(super) fn has_recorded_id(cluster: &ConfmanCluster) -> bool {
+    matches!(&cluster.status, Some(status) if status.cluster_id.is_some())
+}
+
 /// UID of the first object of `cluster`: of another one that is gone where this one has adopted what it left.
 pub(super) fn first_uid(cluster: &ConfmanCluster) -> String {
     let adopted = cluster.spec.adopt_cluster_id.as_deref();

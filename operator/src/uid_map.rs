@@ -1,7 +1,9 @@
 //! What the operator remembers of single objects, by UID. Nothing of it outlives its object, and a restart forgets all of it.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 /// One `T` an object. Cheap to clone; all clones remember the same.
 pub struct UidMap<T>(Arc<Mutex<HashMap<String, T>>>);
@@ -21,7 +23,7 @@ impl<T> Default for UidMap<T> {
 impl<T> UidMap<T> {
     /// Works with all that is remembered, while nobody else does.
     pub fn with<R>(&self, work: impl FnOnce(&mut HashMap<String, T>) -> R) -> R {
-        work(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        work(&mut self.0.lock())
     }
 
     /// What `look` says of the object `uid`; none where nothing is remembered.

@@ -1,15 +1,15 @@
 //! The certificate of the webhook: a CA and a leaf in a Secret, made once, renewed in time, shared by the replicas.
 
 use std::path::Path;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
-use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client};
+use parking_lot::RwLock;
 use rustls::crypto::CryptoProvider;
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
@@ -21,6 +21,7 @@ use tokio_rustls::TlsAcceptor;
 use super::args::AdmissionArgs;
 use super::webhook_configuration;
 use crate::certificates::Authority;
+use crate::secret;
 
 const NAME: &str = "confman-admission-tls";
 const CA: &str = "ca.crt";
@@ -61,25 +62,23 @@ impl ServingCertificate {
         if fresh.ca_pem != self.ca_pem() {
             tokio::time::sleep(HEARD).await;
         }
-        *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
+        *self.current.write() = fresh;
         Ok(())
     }
 
     /// Its CA and the one before, PEM.
     pub fn ca_pem(&self) -> String {
-        let current = self.current.read().unwrap_or_else(PoisonError::into_inner);
-        current.ca_pem.clone()
+        self.current.read().ca_pem.clone()
     }
 
     /// When it ends.
     pub fn end(&self) -> Timestamp {
-        self.current.read().unwrap_or_else(PoisonError::into_inner).end
+        self.current.read().end
     }
 
     /// Accepts TLS with the current certificate.
     pub fn acceptor(&self) -> TlsAcceptor {
-        let current = self.current.read().unwrap_or_else(PoisonError::into_inner);
-        current.acceptor.clone()
+        self.current.read().acceptor.clone()
     }
 }
 
@@ -135,30 +134,11 @@ async fn ensure_secret(client: &Client, namespace: &str, hosts: &[String]) -> an
     }
     let before = found.as_ref().and_then(|secret| secret.data.as_ref()?.get(CA));
     let data = new_data(hosts, before.map(|ca| String::from_utf8_lossy(&ca.0)).as_deref())?;
-    let metadata = found.map_or_else(
-        || ObjectMeta {
-            name: Some(NAME.to_owned()),
-            namespace: Some(namespace.to_owned()),
-            ..ObjectMeta::default()
-        },
-        |secret| secret.metadata,
-    );
-    let is_new = metadata.resource_version.is_none();
-    let secret = Secret {
-        metadata,
-        data: Some(data.into_iter().collect()),
-        ..Secret::default()
-    };
-    let written = if is_new {
-        api.create(&PostParams::default(), &secret).await
-    } else {
-        api.replace(NAME, &PostParams::default(), &secret).await
-    };
-    match written {
-        Ok(secret) => Ok(secret),
+    let written = secret::write(&api, NAME, found, data).await;
+    match written.context("write the Secret")? {
+        Some(secret) => Ok(secret),
         // Another replica was quicker; its certificate is as good.
-        Err(kube::Error::Api(status)) if status.code == 409 => Ok(api.get(NAME).await?),
-        Err(error) => Err(error).context("write the Secret"),
+        None => Ok(api.get(NAME).await?),
     }
 }
 
@@ -167,8 +147,7 @@ fn is_due(secret: &Secret) -> bool {
 }
 
 fn renew_at(secret: &Secret) -> Option<Timestamp> {
-    let text = secret.data.as_ref()?.get(RENEW_AT)?;
-    std::str::from_utf8(&text.0).ok()?.parse().ok()
+    secret::text(secret, RENEW_AT)?.parse().ok()
 }
 
 /// Behind the new CA stands the first of `before`.

@@ -3,20 +3,14 @@
 use confman_crds::ConfigNamespace;
 
 use super::governance::{self, Cluster, Reviewed, Written};
-use super::review::{Answer, Denied, Request, parse, validate};
+use super::review::{Answer, Request, parse, present, validate};
 use super::state::Admission;
 use confman_translate as translate;
 
 /// Somebody writes a namespace: stamps the governance fields if they are new, and keeps the stamp if they are not.
 pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> Answer {
-    let raw = request
-        .object
-        .ok_or_else(|| Denied::unable("the review has no object"))?;
-    let new: ConfigNamespace = parse(raw)?;
-    let old: Option<ConfigNamespace> = match request.old_object {
-        Some(raw) => serde_json::from_str(raw.get()).ok(),
-        None => None,
-    };
+    let new: ConfigNamespace = parse(present(request.object)?)?;
+    let old: Option<ConfigNamespace> = request.old_object.and_then(|raw| serde_json::from_str(raw.get()).ok());
     let path = translate::path(&new.spec)?;
     let digest = translate::governance_digest(&new.spec)?;
     validate("spec", &new.spec)?;
@@ -38,9 +32,8 @@ pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> An
 
 /// Somebody writes status: stamps each review of looser governance that is new or changed.
 pub(super) async fn on_review(admission: &Admission, request: &Request<'_>) -> Answer {
-    let missing = || Denied::unable("the review has no object");
-    let new: ConfigNamespace = parse(request.object.ok_or_else(missing)?)?;
-    let old: ConfigNamespace = parse(request.old_object.ok_or_else(missing)?)?;
+    let new: ConfigNamespace = parse(present(request.object)?)?;
+    let old: ConfigNamespace = parse(present(request.old_object)?)?;
     let (now, before) = (new.status.unwrap_or_default(), old.status.unwrap_or_default());
     let reviewed = Reviewed {
         resource: "confignamespaces",

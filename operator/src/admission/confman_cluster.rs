@@ -6,7 +6,7 @@ use confman_crds::ConfmanCluster;
 
 use super::governance::{self, Cluster, Reviewed, Written};
 use super::lookup::Recipient;
-use super::review::{Answer, Denied, Request, parse, validate};
+use super::review::{Answer, Denied, Request, parse, present, validate};
 use super::state::Admission;
 use confman_translate as translate;
 
@@ -48,7 +48,6 @@ pub(super) async fn on_review(admission: &Admission, request: &Request<'_>) -> A
 
 /// The cluster as it is stored, and as it would be.
 fn objects(request: &Request<'_>) -> Result<(ConfmanCluster, ConfmanCluster), Denied> {
-    let missing = || Denied::unable("the review has no object");
-    let old = parse(request.old_object.ok_or_else(missing)?)?;
-    Ok((old, parse(request.object.ok_or_else(missing)?)?))
+    let old = parse(present(request.old_object)?)?;
+    Ok((old, parse(present(request.object)?)?))
 }

@@ -138,15 +138,12 @@ pub(super) async fn stamp_reviews(admission: &Admission, request: &Request<'_>, 
             cluster_id: cluster.id,
             object_uid,
             requester: pending.requested_by.clone(),
-            digest: Digest::parse(&review.reviewed_digest)
-                .map_err(|error| Denied::invalid(format!("status.reviews: reviewedDigest: {error}")))?,
+            digest: reviewed_digest(review)?,
             decision,
             comment: review.comment.clone(),
             time: super::signer::now(),
         };
-        let signed = admission.signer.sign(statement, request.dry_run)?;
-        let stamp = json!(translate::review_stamp(&signed));
-        patch.push(Add::new(format!("/status/reviews/{index}/stamp"), stamp));
+        patch.push(stamp_review(admission, request, index, statement)?);
     }
     Ok(patch)
 }
@@ -159,14 +156,7 @@ fn check_review(
     user: &UserInfo,
 ) -> Result<Decision, Denied> {
     let name = &user.username;
-    if review.reviewer != *name {
-        let message = format!("status.reviews: you can review only in your own name, {name}");
-        return Err(Denied::forbidden(message));
-    }
-    if review.stamp.is_some() && review.stamp != earlier.and_then(|earlier| earlier.stamp.clone()) {
-        let message = "status.reviews: stamps are written by admission only; leave `stamp` out";
-        return Err(Denied::forbidden(message));
-    }
+    check_own(review, earlier, user)?;
     validate("status.reviews", review)?;
     if pending.requested_by == Principal::from_kubernetes_username(name).to_string() {
         let message = format!("{name} asked for this; nobody reviews their own request, another admin must");
@@ -183,4 +173,36 @@ fn check_review(
             "status.reviews: governance is approved or rejected; to take it back, write the old spec again",
         )),
     }
+}
+
+/// Refuses a review in somebody else's name, or with a stamp that admission did not write.
+pub(super) fn check_own(review: &Review, earlier: Option<&Review>, user: &UserInfo) -> Result<(), Denied> {
+    if review.reviewer != user.username {
+        let message = format!(
+            "status.reviews: you can review only in your own name, {}",
+            user.username
+        );
+        return Err(Denied::forbidden(message));
+    }
+    if review.stamp.is_some() && review.stamp != earlier.and_then(|earlier| earlier.stamp.clone()) {
+        let message = "status.reviews: stamps are written by admission only; leave `stamp` out";
+        return Err(Denied::forbidden(message));
+    }
+    Ok(())
+}
+
+pub(super) fn reviewed_digest(review: &Review) -> Result<Digest, Denied> {
+    Digest::parse(&review.reviewed_digest)
+        .map_err(|error| Denied::invalid(format!("status.reviews: reviewedDigest: {error}")))
+}
+
+/// Signs `statement` into the review at `index`.
+pub(super) fn stamp_review(
+    admission: &Admission,
+    request: &Request<'_>,
+    index: usize,
+    statement: ReviewStatement,
+) -> Result<Add, Denied> {
+    let stamp = translate::review_stamp(&admission.signer.sign(statement, request.dry_run)?);
+    Ok(Add::new(format!("/status/reviews/{index}/stamp"), json!(stamp)))
 }

@@ -1,6 +1,5 @@
 //! Stamps who made a `PublishRequest`, and each new review in its status.
 
-use confman_api::digest::Digest;
 use confman_api::internal::Decision;
 use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{RequesterStatement, ReviewStatement};
@@ -11,7 +10,8 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::review::{Add, Answer, Denied, Request, UserInfo, parse, validate};
+use super::governance::{check_own, reviewed_digest, stamp_review};
+use super::review::{Add, Answer, Denied, Request, UserInfo, parse, present, validate};
 use super::state::Admission;
 use confman_translate::{self as translate, FieldError, check_depth};
 
@@ -46,9 +46,7 @@ struct Object {
 
 /// Somebody makes a request: writes `spec.requestedBy`.
 pub(super) async fn on_create(admission: &Admission, request: &Request<'_>) -> Answer {
-    let raw = request
-        .object
-        .ok_or_else(|| Denied::unable("the review has no object"))?;
+    let raw = present(request.object)?;
     check_free_form(raw)?;
     let object: Object = parse(raw)?;
     let name = object.metadata.name.as_deref().unwrap_or(&request.name);
@@ -140,28 +138,18 @@ fn check_requested_by(given: Option<&RequestedBy>, user: &UserInfo) -> Result<()
 
 /// Somebody writes status: stamps each review that is new or changed.
 pub(super) async fn on_review(admission: &Admission, request: &Request<'_>) -> Answer {
-    let missing = || Denied::unable("the review has no object");
-    let new: Object = parse(request.object.ok_or_else(missing)?)?;
-    let old: Object = parse(request.old_object.ok_or_else(missing)?)?;
+    let new: Object = parse(present(request.object)?)?;
+    let old: Object = parse(present(request.old_object)?)?;
     let mut patch = Vec::new();
     for (index, review) in new.status.reviews.iter().enumerate() {
-        let before = old
-            .status
-            .reviews
-            .iter()
-            .find(|before| before.reviewer == review.reviewer);
+        let mut earlier = old.status.reviews.iter();
+        let before = earlier.find(|before| before.reviewer == review.reviewer);
         if before == Some(review) {
             continue;
         }
         let decision = check_review(admission, request, &old, review, before).await?;
-        let signed = admission.signer.sign(
-            statement(admission, request, &old, review, decision).await?,
-            request.dry_run,
-        )?;
-        patch.push(Add::new(
-            format!("/status/reviews/{index}/stamp"),
-            json!(translate::review_stamp(&signed)),
-        ));
+        let statement = statement(admission, request, &old, review, decision).await?;
+        patch.push(stamp_review(admission, request, index, statement)?);
     }
     Ok(patch)
 }
@@ -175,33 +163,18 @@ async fn check_review(
     before: Option<&Review>,
 ) -> Result<Decision, Denied> {
     let user = &request.user_info;
-    if review.reviewer != user.username {
-        return Err(Denied::forbidden(format!(
-            "status.reviews: you can review only in your own name, {}",
-            user.username
-        )));
-    }
-    if review.stamp.is_some() && review.stamp != before.and_then(|before| before.stamp.clone()) {
-        return Err(Denied::forbidden(
-            "status.reviews: stamps are written by admission only; leave `stamp` out",
-        ));
-    }
+    check_own(review, before, user)?;
     let decision = translate::decision(&review.decision)?;
     check_person(object, user, decision)?;
     validate("status.reviews", review)?;
     check_content(object, review)?;
     let config_namespace = &object.spec.namespace_ref.name;
-    let needs_right = decision != Decision::Withdraw;
-    if needs_right
-        && !admission
-            .lookup
-            .may(
-                user,
-                "approve",
-                ("confignamespaces", &request.namespace, config_namespace),
-            )
-            .await?
-    {
+    let target = (
+        "confignamespaces",
+        request.namespace.as_str(),
+        config_namespace.as_str(),
+    );
+    if decision != Decision::Withdraw && !admission.lookup.may(user, "approve", target).await? {
         return Err(Denied::forbidden(format!(
             "{} may not approve for config namespace {config_namespace}: the verb `approve` on \
              confignamespaces/{config_namespace} is missing",
@@ -211,9 +184,12 @@ async fn check_review(
     Ok(decision)
 }
 
+fn requester(object: &Object) -> Option<&str> {
+    Some(&object.spec.requested_by.as_ref()?.username)
+}
+
 fn check_person(object: &Object, user: &UserInfo, decision: Decision) -> Result<(), Denied> {
-    let requester = object.spec.requested_by.as_ref().map(|by| by.username.as_str());
-    let is_requester = requester == Some(user.username.as_str());
+    let is_requester = requester(object) == Some(user.username.as_str());
     match decision {
         Decision::Withdraw if !is_requester => Err(Denied::forbidden("only the requester withdraws a request")),
         Decision::Approve | Decision::Reject if is_requester => Err(Denied::forbidden(format!(
@@ -263,8 +239,7 @@ async fn statement(
     review: &Review,
     decision: Decision,
 ) -> Result<ReviewStatement, Denied> {
-    let digest = Digest::parse(&review.reviewed_digest)
-        .map_err(|error| Denied::invalid(format!("status.reviews: reviewedDigest: {error}")))?;
+    let digest = reviewed_digest(review)?;
     let config_namespace = &object.spec.namespace_ref.name;
     let cluster = admission
         .lookup
@@ -274,12 +249,7 @@ async fn statement(
         user: super::signer::stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
         object_uid: object.metadata.uid.clone().unwrap_or_default(),
-        requester: object
-            .spec
-            .requested_by
-            .as_ref()
-            .map(|by| by.username.clone())
-            .unwrap_or_default(),
+        requester: requester(object).unwrap_or_default().to_owned(),
         digest,
         decision,
         comment: review.comment.clone(),

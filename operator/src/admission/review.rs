@@ -89,40 +89,28 @@ pub struct Denied {
 }
 
 impl Denied {
+    fn new(code: u16, reason: &'static str, message: String) -> Self {
+        Self { code, reason, message }
+    }
+
     /// The person has not the right.
     pub fn forbidden(message: impl Into<String>) -> Self {
-        Self {
-            code: 403,
-            reason: "Forbidden",
-            message: message.into(),
-        }
+        Self::new(403, "Forbidden", message.into())
     }
 
     /// The object is wrong.
     pub fn invalid(message: impl Into<String>) -> Self {
-        Self {
-            code: 422,
-            reason: "Invalid",
-            message: message.into(),
-        }
+        Self::new(422, "Invalid", message.into())
     }
 
     /// Something that this needs is not there yet; trying again later helps.
     pub fn not_yet(message: impl Into<String>) -> Self {
-        Self {
-            code: NOT_YET,
-            reason: "Conflict",
-            message: message.into(),
-        }
+        Self::new(NOT_YET, "Conflict", message.into())
     }
 
     /// This service could not decide; trying again helps.
     pub fn unable(message: impl Into<String>) -> Self {
-        Self {
-            code: UNABLE,
-            reason: "InternalError",
-            message: message.into(),
-        }
+        Self::new(UNABLE, "InternalError", message.into())
     }
 
     /// Whether it says nothing about the request, but of this service at the moment.
@@ -138,6 +126,11 @@ impl Denied {
     pub fn message(&self) -> &str {
         &self.message
     }
+}
+
+/// The object or the old object of a request, which must be there.
+pub(super) fn present(raw: Option<&RawValue>) -> Result<&RawValue, Denied> {
+    raw.ok_or_else(|| Denied::unable("the review has no object"))
 }
 
 /// Reads an object; what has the wrong type is named with its field.

@@ -2,7 +2,6 @@
 //! before they end.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{PoisonError, RwLock};
 
 use anyhow::Context as _;
 use confman_api::ids::{ClusterId, Timestamp};
@@ -12,8 +11,9 @@ use confman_api::stamp::{Signed, StampedUser, Statement};
 use confman_crds::ConfmanCluster;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
-use kube::api::{ListParams, ObjectMeta, Patch, PatchParams, PostParams};
+use kube::api::{ListParams, ObjectMeta, Patch, PatchParams};
 use kube::{Api, Client};
+use parking_lot::RwLock;
 use serde_json::json;
 
 use super::clock;
@@ -21,6 +21,7 @@ use super::lookup::Recipient;
 use super::review::{Denied, UserInfo};
 use super::ring::Ring;
 use crate::names::{FIELD_MANAGER, cluster_id};
+use crate::secret;
 use crate::stamp_keys::{NAME, PUBLIC_ENTRY, VOUCHERS_ENTRY};
 
 /// Entry of the Secret: the keys with their secret halves.
@@ -46,21 +47,20 @@ impl Signer {
     /// Takes the keys from the Secret again, makes the next one when it is time, and publishes them.
     pub async fn renew(&self, client: &Client, namespace: &str) -> anyhow::Result<()> {
         let fresh = Self::ensure(client, namespace).await?;
-        let ring = fresh.ring.into_inner().unwrap_or_else(PoisonError::into_inner);
-        *self.ring.write().unwrap_or_else(PoisonError::into_inner) = ring;
+        *self.ring.write() = fresh.ring.into_inner();
         Ok(())
     }
 
     /// Id of the key in use; empty without one.
     pub fn current_key_id(&self) -> String {
-        let ring = self.ring.read().unwrap_or_else(PoisonError::into_inner);
+        let ring = self.ring.read();
         let current = ring.current_and_next(now()).first();
         current.map(|pair| pair.public.key_id.clone()).unwrap_or_default()
     }
 
     /// When the last key ends: by then nobody's name can be signed, unless another one is made.
     pub fn end(&self) -> jiff::Timestamp {
-        let end = self.ring.read().unwrap_or_else(PoisonError::into_inner).end();
+        let end = self.ring.read().end();
         let end = end.and_then(|end| jiff::Timestamp::from_millisecond(end.as_millis()).ok());
         end.unwrap_or_default()
     }
@@ -70,7 +70,7 @@ impl Signer {
     /// # Errors
     /// When every key has ended, which takes a month in which none could be made: no node would take the stamp.
     pub fn sign<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denied> {
-        let ring = self.ring.read().unwrap_or_else(PoisonError::into_inner);
+        let ring = self.ring.read();
         let current = ring.current_and_next(now()).first();
         let Some(pair) = current.filter(|pair| pair.public.not_after > now()) else {
             return Err(Denied::unable(
@@ -101,33 +101,14 @@ async fn ensure_ring(client: &Client, namespace: &str) -> anyhow::Result<Ring> {
         return Ok(ring);
     };
     clock::confirm(client, time).await?;
-    let is_new = found.is_none();
-    let secret = Secret {
-        metadata: found.map_or_else(
-            || ObjectMeta {
-                name: Some(NAME.to_owned()),
-                namespace: Some(namespace.to_owned()),
-                ..ObjectMeta::default()
-            },
-            // With its resource version: of two replicas one writes, and the other takes what that one has made.
-            |secret| secret.metadata,
-        ),
-        data: Some([(SECRET_ENTRY.to_owned(), ByteString(serde_json::to_vec(&renewed)?))].into()),
-        ..Secret::default()
-    };
-    let written = if is_new {
-        api.create(&PostParams::default(), &secret).await
-    } else {
-        api.replace(NAME, &PostParams::default(), &secret).await
-    };
-    match written {
-        Ok(_) => {
-            tracing::info!("a stamp key is made, or one has ended");
-            Ok(renewed)
-        }
-        Err(kube::Error::Api(status)) if status.code == 409 => ring_of(&api.get(NAME).await?),
-        Err(error) => Err(error).context("write the Secret"),
+    let data = [(SECRET_ENTRY.to_owned(), ByteString(serde_json::to_vec(&renewed)?))];
+    let written = secret::write(&api, NAME, found, data).await;
+    if written.context("write the Secret")?.is_none() {
+        // Of two replicas one writes, and the other takes what that one has made.
+        return ring_of(&api.get(NAME).await?);
     }
+    tracing::info!("a stamp key is made, or one has ended");
+    Ok(renewed)
 }
 
 fn ring_of(secret: &Secret) -> anyhow::Result<Ring> {

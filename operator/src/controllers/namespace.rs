@@ -17,7 +17,6 @@ use confman_api::principal::Principal;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
-use kube::runtime::reflector::ObjectRef;
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
@@ -55,11 +54,7 @@ pub async fn control(
         let refers = move |object: &ConfigNamespace| {
             Names::referred_to_by(object) == names && !(is_settled(object) && declared_in(object) == id.as_deref())
         };
-        let waiting = known.state_filter(refers);
-        waiting
-            .iter()
-            .map(|object| ObjectRef::from_obj(object.as_ref()))
-            .collect::<Vec<_>>()
+        watches::references(&known.state_filter(refers))
     };
     controller
         .watches(context.watched::<ConfmanCluster>(client), watches::config(), of_cluster)

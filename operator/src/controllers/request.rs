@@ -14,7 +14,6 @@ use confman_api::ids::RequestId;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
-use kube::runtime::reflector::ObjectRef;
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
@@ -57,11 +56,7 @@ pub async fn control(
         let waits = move |seen: &RequestSummary| {
             seen.namespace() == namespace && seen.spec.namespace_ref.name == name && !seen.is_final()
         };
-        let waiting = known.state_filter(waits);
-        waiting
-            .iter()
-            .map(|seen| ObjectRef::from_obj(seen.as_ref()))
-            .collect::<Vec<_>>()
+        watches::references(&known.state_filter(waits))
     };
     // So does a cluster that serves again, whatever waited for that; it may be in another Kubernetes namespace.
     let (requests, known, backoffs) = (controller.store(), context.known.clone(), context.backoffs.clone());
@@ -70,11 +65,7 @@ pub async fn control(
         let waits = |seen: &RequestSummary| {
             serves && backoffs.count(&seen.uid().unwrap_or_default()) > 0 && known.may_be_for(seen, &names)
         };
-        let waiting = requests.state_filter(waits);
-        waiting
-            .iter()
-            .map(|seen| ObjectRef::from_obj(seen.as_ref()))
-            .collect::<Vec<_>>()
+        watches::references(&requests.state_filter(waits))
     };
     controller
         .watches(context.watched::<ConfmanCluster>(client), watches::config(), of_cluster)

@@ -176,15 +176,11 @@ impl Context {
 
     /// Forgets every object that is gone: one made again under its name has another UID, and no controller misses the first.
     pub fn forget_all_gone(&self) {
-        let Stores {
-            clusters,
-            namespaces,
-            requests,
-        } = &self.known;
-        let clusters = clusters.state().into_iter().filter_map(|object| object.uid());
-        let namespaces = namespaces.state().into_iter().filter_map(|object| object.uid());
-        let requests = requests.state().into_iter().filter_map(|object| object.uid());
-        let there: HashSet<String> = clusters.chain(namespaces).chain(requests).collect();
+        let known = &self.known;
+        let mut there = HashSet::new();
+        there.extend(known.clusters.state().iter().filter_map(|object| object.uid()));
+        there.extend(known.namespaces.state().iter().filter_map(|object| object.uid()));
+        there.extend(known.requests.state().iter().filter_map(|object| object.uid()));
         self.remembered().into_iter().for_each(|known| known.keep(&there));
     }
 
@@ -206,6 +202,11 @@ impl Context {
             Some(namespace) => Api::namespaced(client.clone(), namespace),
             None => Api::all(client.clone()),
         }
+    }
+
+    /// The objects of one kind in the Kubernetes namespace `namespace`.
+    pub(crate) fn api<K: Resource<DynamicType = (), Scope = NamespaceResourceScope>>(&self, namespace: &str) -> Api<K> {
+        Api::namespaced(self.client.clone(), namespace)
     }
 
     /// Publishes what happened to `object`. An Event that is lost is no reason to stop: it repeats what status says. So those of

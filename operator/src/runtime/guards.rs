@@ -1,11 +1,12 @@
 //! What guards our kinds in the API server: the policies, their bindings, the webhook, and the rules in the definitions of what
 //! people write. While one of them is missing or is not as it was installed, nothing that people write is relayed to the clusters.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use kube::core::GroupVersionKind;
+use parking_lot::RwLock;
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -70,7 +71,7 @@ impl Guards {
 
     /// Why nothing may be relayed; none where every guard was as it should be when last looked at.
     pub fn wrong(&self) -> Option<String> {
-        let wrong = self.wrong.read().unwrap_or_else(PoisonError::into_inner);
+        let wrong = self.wrong.read();
         if wrong.is_empty() {
             return None;
         }

@@ -59,10 +59,7 @@ where
     if let Some(version) = version {
         patch["metadata"]["resourceVersion"] = version.into();
     }
-    let params = PatchParams {
-        field_manager: Some(FIELD_MANAGER.to_owned()),
-        ..PatchParams::default()
-    };
+    let params = PatchParams::apply(FIELD_MANAGER);
     api.patch_status(&object.name_any(), &params, &Patch::Merge(&patch))
         .await
 }

@@ -1,8 +1,10 @@
 //! How often something is told that may as well be told later, or not at all: a burst at once, and then so often a second. Each
 //! time is a call to the API server.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 const BURST: u32 = 100;
 /// Time in which one more is allowed.
@@ -18,7 +20,7 @@ pub struct Allowance {
 impl Allowance {
     /// Takes one of those that are allowed at `now`; false if there is none left.
     pub fn take(&self, now: Instant) -> bool {
-        let mut whole_at = self.whole_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut whole_at = self.whole_at.lock();
         let next = whole_at.unwrap_or(now).max(now) + EACH;
         let is_left = next <= now + EACH * BURST;
         if is_left {

@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use confman_api::client::CourierClient;
 use confman_crds::ConfmanCluster;
-use kube::Api;
 use kube::runtime::reflector::ObjectRef;
 
 use super::context::Context;
 use super::guards::NOT_ENFORCED;
 use crate::error::{CourierError, Error, is_outage, with_causes};
-use crate::names::Names;
+use crate::names::{Names, has_recorded_id};
 
 /// Reason of a condition: the cluster does not answer, or has no leader.
 pub const CLUSTER_UNAVAILABLE: &str = "ClusterUnavailable";
@@ -50,16 +49,10 @@ pub async fn cluster(context: &Context, names: &Names) -> Result<Reach, Error> {
 /// The cluster as it was last seen if it exists in its own log, else as it is now: bad news must be true.
 async fn find(context: &Context, namespace: &str, name: &str) -> Result<Option<Arc<ConfmanCluster>>, Error> {
     let seen = context.known.clusters.get(&ObjectRef::new(name).within(namespace));
-    let exists = |cluster: &Arc<ConfmanCluster>| {
-        cluster
-            .status
-            .as_ref()
-            .is_some_and(|status| status.cluster_id.is_some())
-    };
-    if let Some(seen) = seen.filter(exists) {
+    if let Some(seen) = seen.filter(|cluster| has_recorded_id(cluster)) {
         return Ok(Some(seen));
     }
-    let api = Api::<ConfmanCluster>::namespaced(context.client.clone(), namespace);
+    let api = context.api::<ConfmanCluster>(namespace);
     let found = api.get_opt(name).await;
     Ok(found
         .map_err(Error::kubernetes("read the ConfmanCluster"))?

@@ -3,12 +3,13 @@
 //! one of another namespace, however many namespaces they are of.
 
 use std::collections::{HashMap, HashSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::channel::mpsc::UnboundedSender;
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
@@ -63,7 +64,7 @@ impl Turns {
     pub fn take(&self, seen: &RequestSummary) -> bool {
         let namespace = seen.namespace().unwrap_or_default();
         let name = (namespace.clone(), seen.name_any());
-        let mut waiting = self.waiting();
+        let mut waiting = self.waiting.lock();
         if waiting.called.remove(&name) {
             return true;
         }
@@ -82,12 +83,13 @@ impl Turns {
 
     /// The request may have been called, and needs no turn any more.
     pub fn forget(&self, namespace: &str, name: &str) {
-        self.waiting().called.remove(&(namespace.to_owned(), name.to_owned()));
+        let name = (namespace.to_owned(), name.to_owned());
+        self.waiting.lock().called.remove(&name);
     }
 
     /// How many wait.
     pub fn queued(&self) -> usize {
-        self.waiting().names.len()
+        self.waiting.lock().names.len()
     }
 
     /// Calls one after the other by `bell`, until `stop`.
@@ -101,7 +103,7 @@ impl Turns {
                 if let Some(next) = self.next() {
                     // A controller that is gone needs no waking.
                     let _ = bell.unbounded_send(next);
-                } else if self.waiting().queues.is_empty() {
+                } else if self.waiting.lock().queues.is_empty() {
                     self.somebody.notified().await;
                 }
             }
@@ -110,7 +112,7 @@ impl Turns {
     }
 
     fn next(&self) -> Option<ObjectRef<RequestSummary>> {
-        let mut waiting = self.waiting();
+        let mut waiting = self.waiting.lock();
         if waiting.called.len() >= CALLED {
             return None;
         }
@@ -127,10 +129,6 @@ impl Turns {
         waiting.names.remove(&name);
         waiting.called.insert(name);
         Some(next)
-    }
-
-    fn waiting(&self) -> MutexGuard<'_, Waiting> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,11 +1,13 @@
 //! How the API server is watched. Each watch begins again after half a minute, so that one whose connection has frozen is not waited
 //! for, and one that fails holds the others of its controller up for two seconds only.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use kube::runtime::reflector::ObjectRef;
 use kube::runtime::utils::Backoff;
 use kube::runtime::watcher;
-use kube::{Client, Config};
+use kube::{Client, Config, Resource};
 
 /// The API server ends a watch after this.
 const WATCH_S: u32 = 30;
@@ -25,6 +27,11 @@ pub fn client(config: &Config) -> kube::Result<Client> {
 /// How a kind is watched.
 pub fn config() -> watcher::Config {
     watcher::Config::default().timeout(WATCH_S)
+}
+
+/// References to `objects`, by which a controller is triggered.
+pub(crate) fn references<K: Resource<DynamicType = ()>>(objects: &[Arc<K>]) -> Vec<ObjectRef<K>> {
+    objects.iter().map(|object| ObjectRef::from_obj(&**object)).collect()
 }
 
 /// The same pause after every failure: kube's own grows to half a minute, for all watches of a controller.

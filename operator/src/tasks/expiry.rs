@@ -1,8 +1,8 @@
 //! Removes decided requests once their time is over, where their cluster says so. The record is in the log.
 
 use confman_crds::{ConfmanCluster, Requests};
+use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Preconditions};
-use kube::{Api, ResourceExt as _};
 
 use crate::error::Error;
 use crate::names::Names;
@@ -27,15 +27,12 @@ pub async fn remove(context: &Context, cluster: &ConfmanCluster) -> Result<(), E
         .requests
         .state_filter(|seen| is_over(seen) && known.cluster_of(seen) == names);
     for seen in over.iter().take(AT_ONCE) {
-        let params = DeleteParams {
-            preconditions: Some(Preconditions {
-                uid: seen.uid(),
-                resource_version: seen.resource_version(),
-            }),
-            ..DeleteParams::default()
-        };
+        let params = DeleteParams::default().preconditions(Preconditions {
+            uid: seen.uid(),
+            resource_version: seen.resource_version(),
+        });
         let (namespace, name) = (seen.namespace().unwrap_or_default(), seen.name_any());
-        let api = Api::<RequestSummary>::namespaced(context.client.clone(), &namespace);
+        let api = context.api::<RequestSummary>(&namespace);
         match api.delete(&name, &params).await {
             Ok(_) => tracing::info!(namespace, name, "removed: it was decided long ago"),
             // Somebody was faster, or it has changed: then it is looked at again.

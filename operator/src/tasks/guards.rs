@@ -3,7 +3,6 @@
 mod compare;
 mod rules;
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use kube::api::{ApiResource, DynamicObject};
@@ -41,7 +40,7 @@ impl Guards {
                 return;
             }
         };
-        let mut wrong = self.wrong.write().unwrap_or_else(PoisonError::into_inner);
+        let mut wrong = self.wrong.write();
         if *wrong != found {
             if found.is_empty() {
                 tracing::info!("policies, webhook and definitions are as installed; requests are relayed");

@@ -8,12 +8,12 @@ use confman_api::internal::{Claim, ReleaseNamespace, RequestReference, RequestSt
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::runtime::reflector::{ObjectRef, Store};
-use kube::{Api, Resource, ResourceExt as _};
+use kube::{Resource, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
 use super::expiry;
 use crate::error::{Error, with_causes};
-use crate::names::Names;
+use crate::names::{Names, has_recorded_id};
 use crate::node_client::verdict::{Verdict, verdict};
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::conditions;
@@ -37,11 +37,7 @@ pub async fn run(context: Shared, stop: CancellationToken) {
             continue;
         }
         for cluster in context.known.clusters.state() {
-            let is_bootstrapped = cluster
-                .status
-                .as_ref()
-                .is_some_and(|status| status.cluster_id.is_some());
-            if !is_bootstrapped || cluster.meta().deletion_timestamp.is_some() {
+            if !has_recorded_id(&cluster) || cluster.meta().deletion_timestamp.is_some() {
                 continue;
             }
             sweep(&context, &cluster).await;
@@ -154,7 +150,7 @@ async fn release(context: &Shared, cluster: &ConfmanCluster, courier: &CourierCl
         if seen.is_some_and(|object| is_of(&object, cluster)) {
             continue;
         }
-        let api = Api::<ConfigNamespace>::namespaced(context.client.clone(), kubernetes_namespace);
+        let api = context.api::<ConfigNamespace>(kubernetes_namespace);
         let found = api
             .get_opt(name)
             .await
@@ -183,7 +179,7 @@ fn is_of(object: &ConfigNamespace, cluster: &ConfmanCluster) -> bool {
 }
 
 async fn exists(context: &Shared, request: &RequestReference, uid: &str) -> Result<bool, Error> {
-    let api = Api::<RequestSummary>::namespaced(context.client.clone(), &request.kubernetes_namespace);
+    let api = context.api::<RequestSummary>(&request.kubernetes_namespace);
     let found = api
         .get_opt(&request.name)
         .await

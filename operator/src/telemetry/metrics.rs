@@ -1,6 +1,6 @@
 //! Metrics of the operator, all with bounded labels: never a name of an object, a user or an error text.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus_client::encoding::text::encode;
@@ -64,20 +64,19 @@ struct ReconcileLabels {
 
 /// What Prometheus reads of a process. Cheap to clone.
 #[derive(Clone)]
-pub struct Exposition(Arc<Mutex<Registry>>);
+pub struct Exposition(Arc<Registry>);
 
 impl Exposition {
     /// Of what `registry` has.
     pub fn new(registry: Registry) -> Self {
-        Self(Arc::new(Mutex::new(registry)))
+        Self(Arc::new(registry))
     }
 
     /// The metrics as they are now.
     pub fn text(&self) -> String {
         let mut text = String::new();
-        let registry = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         // Writing to a string does not fail.
-        let _ = encode(&mut text, &registry);
+        let _ = encode(&mut text, &self.0);
         text
     }
 }

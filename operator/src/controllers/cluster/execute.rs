@@ -20,6 +20,7 @@ use crate::error::{Error, with_causes};
 use crate::names::{FIELD_MANAGER, Names};
 use crate::node_client::courier::CA;
 use crate::runtime::context::Context;
+use crate::secret;
 use crate::uid_map::Forget as _;
 
 /// Entry of the CA's Secret: its key.
@@ -109,7 +110,7 @@ impl Secrets {
     fn new(observed: &Observed, context: &Context) -> Self {
         let names = Names::of(&observed.cluster);
         Self {
-            api: Api::namespaced(context.client.clone(), &names.namespace),
+            api: context.api(&names.namespace),
             labels: unowned::labels(metadata::labels(&observed.cluster, &names)),
             names,
             id: observed.id.clone(),
@@ -134,18 +135,13 @@ impl Secrets {
         let name = self.names.authority_secret();
         let secret = self.api.get(&name).await.map_err(Error::kubernetes("read the CA"))?;
         let entry = |entry: &str| {
-            let bytes = secret.data.as_ref().and_then(|data| data.get(entry));
-            let text = bytes.and_then(|bytes| String::from_utf8(bytes.0.clone()).ok());
-            text.ok_or_else(|| Error::DamagedSecret {
+            secret::text(&secret, entry).ok_or_else(|| Error::DamagedSecret {
                 name: name.clone(),
                 detail: format!("it has no entry {entry}"),
             })
         };
-        Ok(Authority::load(
-            &self.authority_name(),
-            entry(CA)?,
-            &entry(AUTHORITY_KEY)?,
-        )?)
+        let (certificate, key) = (entry(CA)?.to_owned(), entry(AUTHORITY_KEY)?);
+        Ok(Authority::load(&self.authority_name(), certificate, key)?)
     }
 
     fn cluster_id(&self) -> Result<ClusterId, Error> {
@@ -192,10 +188,7 @@ impl Secrets {
     async fn recover(&self, recovery: &Recovery, next: &str) -> Result<(), Error> {
         let annotations = json!({CLUSTER_ID: next, LOST: recovery.lost, OF: recovery.pod});
         let patch = Patch::Merge(json!({"metadata": {"annotations": annotations}}));
-        let params = PatchParams {
-            field_manager: Some(FIELD_MANAGER.to_owned()),
-            ..PatchParams::default()
-        };
+        let params = PatchParams::apply(FIELD_MANAGER);
         let written = self.api.patch(&self.names.authority_secret(), &params, &patch).await;
         written
             .map(drop)
@@ -254,19 +247,15 @@ impl Secrets {
 
 /// Takes the label off, or says that the object stays. Nothing else has to wait for that: it is tried again with the next look.
 pub(crate) async fn untrack(tracked: &Tracked, names: &Names, context: &Context) {
-    let (client, namespace) = (context.client.clone(), &names.namespace);
-    let params = PatchParams {
-        field_manager: Some(FIELD_MANAGER.to_owned()),
-        ..PatchParams::default()
-    };
+    let params = PatchParams::apply(FIELD_MANAGER);
     let patch = Patch::Merge(untrack_patch(tracked));
     let written = match tracked {
         Tracked::Secret(name) => {
-            let api = Api::<Secret>::namespaced(client, namespace);
+            let api = context.api::<Secret>(&names.namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)
         }
         Tracked::Claim(name) => {
-            let api = Api::<PersistentVolumeClaim>::namespaced(client, namespace);
+            let api = context.api::<PersistentVolumeClaim>(&names.namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)
         }
     };

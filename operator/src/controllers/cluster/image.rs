@@ -7,7 +7,7 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::ResourceExt as _;
 
-use super::resources::settings::{self, SETTINGS};
+use super::resources::settings;
 
 /// `cluster` with `spec.image` set: its own, else the one in use, else `default`.
 pub(super) fn resolve(cluster: &ConfmanCluster, set: Option<&StatefulSet>, default: &str) -> ConfmanCluster {
@@ -22,9 +22,7 @@ pub(super) fn resolve(cluster: &ConfmanCluster, set: Option<&StatefulSet>, defau
 
 /// Value of `status.image` for a `resolved` cluster. It changes only once the StatefulSet has the new image.
 pub(super) fn in_use(resolved: &ConfmanCluster, set: Option<&StatefulSet>) -> Option<String> {
-    let template = set.and_then(|set| set.spec.as_ref()?.template.metadata.as_ref());
-    let applied = template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS));
-    if applied == Some(&settings::digest(&resolved.spec)) {
+    if set.is_some_and(|set| settings::are_applied(&resolved.spec, set)) {
         return Some(resolved.spec.image.clone());
     }
     recorded(resolved)
@@ -63,7 +61,7 @@ mod tests {
         let owner =
             json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "name": "demo", "uid": owner});
         let set = json!({"metadata": {"ownerReferences": [owner]}, "spec": {"selector": {}, "template": {
-            "metadata": {"annotations": {SETTINGS: digest}}, "spec": {"containers": [{"name": "node", "image": image}]}}}});
+            "metadata": {"annotations": {settings::SETTINGS: digest}}, "spec": {"containers": [{"name": "node", "image": image}]}}}});
         serde_json::from_value(set).expect("a StatefulSet")
     }
 

@@ -92,13 +92,17 @@ impl Observed {
     /// Whether the cluster exists in its own log.
     pub(crate) fn is_bootstrapped(&self) -> bool {
         let id = &self.id;
-        let recorded = self
-            .cluster
-            .status
-            .as_ref()
-            .and_then(|status| status.cluster_id.as_deref());
+        let status = self.cluster.status.as_ref();
+        let recorded = status.and_then(|status| status.cluster_id.as_deref());
         let says_so = |status: &NodeStatus| status.cluster_id.as_ref().is_some_and(|own| own.as_str() == id);
         recorded == Some(id.as_str()) || self.answers.iter().flatten().any(says_so)
+    }
+
+    /// Names of the pods for whose answer, or lack of one, `is_meant` holds.
+    pub(crate) fn pods_where(&self, is_meant: impl Fn(Option<&NodeStatus>) -> bool) -> Vec<&str> {
+        let nodes = self.nodes.iter().zip(&self.answers);
+        let meant = nodes.filter(|(_, answer)| is_meant(answer.as_ref()));
+        meant.map(|(node, _)| node.pod.as_str()).collect()
     }
 
     /// Of what the cluster was made, and the peer address of the node whose volume that is.
@@ -388,6 +392,10 @@ pub(crate) struct Change {
 impl Change {
     pub(crate) fn new(reason: &'static str, acts: Vec<Act>, message: String) -> Self {
         Self { acts, reason, message }
+    }
+
+    pub(crate) fn into_steps(self) -> impl Iterator<Item = Step> {
+        self.acts.into_iter().map(Step::Change)
     }
 }
 

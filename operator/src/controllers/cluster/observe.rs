@@ -15,8 +15,8 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::ResourceExt as _;
 use kube::api::DynamicObject;
-use kube::{Api, ResourceExt as _};
 
 use super::image;
 use super::members::{self, is_available};
@@ -27,8 +27,8 @@ use crate::names::{self, Names};
 use crate::node_client::courier::{CA, NodeAddress, nodes_of};
 use crate::runtime::context::Context;
 use crate::runtime::service_accounts::TokenIssuer;
-use crate::stamp_keys;
 use crate::uid_map::Forget as _;
+use crate::{secret, stamp_keys};
 
 /// A node answers from memory.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -36,7 +36,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Looks.
 pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Result<Observed, Error> {
     let names = Names::of(cluster);
-    let secrets = Api::<Secret>::namespaced(context.client.clone(), &names.namespace);
+    let secrets = context.api::<Secret>(&names.namespace);
     let secret = async |name: String| {
         let found = secrets.get_opt(&name).await;
         found.map_err(Error::kubernetes("read a Secret of the cluster"))
@@ -90,7 +90,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     observed.silent = context.silences.note(&uid, &observed.answers);
     observed.lost = lost::observe(&observed, context).await?;
     let issuer = context.token_issuers.get(&context.client).await;
-    observed.due = due(&observed, issuer.as_ref(), context.chooses_ids().await?, context);
+    observed.due = due(&observed, issuer.as_ref(), context.chooses_ids().await?, context)?;
     let others = foreign_children(&observed, context).await?;
     observed.taken.extend(others);
     if !observed.is_bootstrapped() {
@@ -116,11 +116,11 @@ fn due(
     token_issuer: Option<&TokenIssuer>,
     chooses_ids: bool,
     context: &Context,
-) -> Option<Vec<DynamicObject>> {
+) -> Result<Option<Vec<DynamicObject>>, Error> {
     let (cluster, set) = (&observed.cluster, observed.stateful_set.as_ref());
     let is_going = set.is_some_and(|set| set.metadata.deletion_timestamp.is_some());
     if cluster.spec.paused || is_going {
-        return None;
+        return Ok(None);
     }
     let storage = set.and_then(statefulset::storage);
     let surroundings = Surroundings {
@@ -137,9 +137,9 @@ fn due(
             Shown::Nothing | Shown::Missing(_) | Shown::NoCertManager => None,
         },
     };
-    let due = tls::possible(&observed.shown, children(cluster, &surroundings));
+    let due = tls::possible(&observed.shown, children(cluster, &surroundings)?);
     // Without its StatefulSet a cluster loses its pods, and reads end.
-    (set.is_none() || context.applied.is_due(&observed.uid(), &due)).then_some(due)
+    Ok((set.is_none() || context.applied.is_due(&observed.uid(), &due)).then_some(due))
 }
 
 /// Whose a Secret is; a leaf is outdated when `signer` is another CA than it was signed by.
@@ -207,16 +207,14 @@ async fn look_at_stamp_keys(observed: &mut Observed, context: &Context) {
 
 /// The token of this cluster, not of an earlier one whose Secret is still being collected.
 fn token(secret: &Secret, id: &str) -> Option<String> {
-    secret
-        .annotations()
-        .get(CLUSTER_ID)
-        .filter(|made_for| *made_for == id)?;
-    let bytes = secret.data.as_ref()?.get(TOKEN)?;
-    String::from_utf8(bytes.0.clone()).ok()
+    let made_for = secret.annotations().get(CLUSTER_ID)?;
+    secret::text(secret, TOKEN)
+        .filter(|_| made_for == id)
+        .map(str::to_owned)
 }
 
 async fn stateful_set(names: &Names, context: &Context) -> Result<Option<StatefulSet>, Error> {
-    let api = Api::<StatefulSet>::namespaced(context.client.clone(), &names.namespace);
+    let api = context.api::<StatefulSet>(&names.namespace);
     api.get_opt(&names.cluster)
         .await
         .map_err(Error::kubernetes("read the StatefulSet"))

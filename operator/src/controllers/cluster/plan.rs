@@ -14,7 +14,7 @@ use confman_translate as translate;
 use kube::{Resource as _, ResourceExt as _};
 
 use super::model::{CLUSTER_ID, Change, Kept, Observed, Plan, Standing, Step, Tracked};
-use crate::names::Names;
+use crate::names::{Names, has_recorded_id};
 use crate::runtime::guards::NOT_ENFORCED;
 
 /// Decides.
@@ -59,12 +59,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     } else if let Some(standing) = recovery::go_on(observed, &mut steps) {
         standing
     } else if observed.is_bootstrapped() {
-        let is_recorded = observed
-            .cluster
-            .status
-            .as_ref()
-            .is_some_and(|status| status.cluster_id.is_some());
-        if observed.token.is_some() && is_recorded {
+        if observed.token.is_some() && has_recorded_id(&observed.cluster) {
             steps.push(Step::DeleteToken);
         }
         exists(observed, &mut steps)
@@ -89,14 +84,11 @@ fn renewals(observed: &Observed) -> Vec<Step> {
 /// Secrets outlive the object, since volumes do: another object under the name must not take them for its own.
 fn anothers_secrets(observed: &Observed) -> Option<String> {
     let names = Names::of(&observed.cluster);
-    let all = [
-        (&observed.authority, names.authority_secret()),
-        (&observed.courier_certificate, names.courier_secret()),
-    ];
-    let (other, _) = all.iter().find_map(|(kept, name)| match kept {
-        Kept::Anothers(id) => Some((id, name)),
-        Kept::Missing | Kept::Ours | Kept::Due | Kept::Outdated | Kept::Foreign => None,
-    })?;
+    let ((Kept::Anothers(other), _) | (_, Kept::Anothers(other))) =
+        (&observed.authority, &observed.courier_certificate)
+    else {
+        return None;
+    };
     let (cluster, namespace) = (&names.cluster, &names.namespace);
     Some(format!(
         "cluster {other} had this name, and its Secrets and volumes are kept. To go on with it: kubectl -n {namespace} patch \
@@ -177,7 +169,7 @@ fn can_begin(observed: &Observed) -> bool {
 fn exists(observed: &Observed, steps: &mut Vec<Step>) -> Standing {
     steps.extend(recovery::begin(observed));
     let changes = change::next(observed);
-    steps.extend(changes.iter().flat_map(|change| change.acts.clone()).map(Step::Change));
+    steps.extend(changes.iter().cloned().flat_map(Change::into_steps));
     if let Some(standing) = recovery::standing(observed).or_else(|| secrets::keys_standing(observed)) {
         return standing;
     }
@@ -190,9 +182,9 @@ fn exists(observed: &Observed, steps: &mut Vec<Step>) -> Standing {
 /// Bootstraps once every node answers: the first one asks the others, and begins only if all of them agree.
 fn form(observed: &Observed, initialise: InitialiseFor, steps: &mut Vec<Step>) -> Standing {
     let change = pods::replace_idle(observed).or_else(|| volumes::renew_unused(observed));
-    if let Some(Change { acts, reason, message }) = change {
-        steps.extend(acts.into_iter().map(Step::Change));
-        return Standing::Forming(reason, message);
+    if let Some(change) = change {
+        steps.extend(change.clone().into_steps());
+        return Standing::Forming(change.reason, change.message);
     }
     if let Some(standing) = adopt(observed) {
         return standing;
@@ -201,20 +193,17 @@ fn form(observed: &Observed, initialise: InitialiseFor, steps: &mut Vec<Step>) -
     if let Some(Err(why)) = &observed.admission {
         return Standing::Forming(NOT_ENFORCED, why.clone());
     }
-    let Some(Ok(stamp_key)) = &observed.stamp_key else {
-        let why = match &observed.stamp_key {
-            Some(Err(why)) => why.clone(),
-            Some(Ok(_)) | None => "there is no stamp key".to_owned(),
-        };
-        return Standing::Forming("StampKeysMissing", why);
+    let stamp_key = match &observed.stamp_key {
+        Some(Ok(key)) => key,
+        Some(Err(why)) => return Standing::Forming("StampKeysMissing", why.clone()),
+        None => return Standing::Forming("StampKeysMissing", "there is no stamp key".to_owned()),
     };
     // The first node says who the cluster is once it has restored its volume, and the others join it.
     if observed.cluster.spec.restore_from.is_some() {
         let names = Names::of(&observed.cluster);
         let (namespace, pod) = (&names.namespace, names.pod(0));
         // The backup may not fit.
-        let growing = volumes::grow(observed).into_iter();
-        steps.extend(growing.flat_map(|change| change.acts).map(Step::Change));
+        steps.extend(volumes::grow(observed).into_iter().flat_map(Change::into_steps));
         // It began before the spec named a backup, and restores nothing into a volume that is in use.
         if matches!(observed.answers.first(), Some(Some(answer)) if answer.cluster_id.is_none()) {
             steps.extend(volumes::renew(observed, 0).map(Step::Change));
@@ -222,13 +211,7 @@ fn form(observed: &Observed, initialise: InitialiseFor, steps: &mut Vec<Step>) -
         let message = format!("{pod} restores the backup: kubectl -n {namespace} logs {pod} -c restore");
         return Standing::Forming("Restoring", message);
     }
-    let missing: Vec<_> = observed
-        .nodes
-        .iter()
-        .zip(&observed.answers)
-        .filter(|(_, answer)| answer.is_none())
-        .map(|(node, _)| node.pod.as_str())
-        .collect();
+    let missing = observed.pods_where(|answer| answer.is_none());
     let Some(token) = observed.token.clone().filter(|_| missing.is_empty()) else {
         let (all, up) = (observed.nodes.len(), observed.nodes.len() - missing.len());
         let waiting = if missing.is_empty() {

@@ -28,7 +28,7 @@ use crate::names::Names;
 use crate::runtime::service_accounts::TokenIssuer;
 
 /// Everything but Secrets.
-pub(crate) fn children(cluster: &ConfmanCluster, surroundings: &Surroundings<'_>) -> Vec<DynamicObject> {
+pub(crate) fn children(cluster: &ConfmanCluster, surroundings: &Surroundings<'_>) -> Result<Vec<DynamicObject>, Error> {
     let names = Names::of(cluster);
     let service_account = ServiceAccount {
         metadata: ObjectMeta {
@@ -41,31 +41,25 @@ pub(crate) fn children(cluster: &ConfmanCluster, surroundings: &Surroundings<'_>
     let issuer = surroundings.token_issuer.map(|issuer| service_accounts(&names, issuer));
     let objects = [
         tls::certificate(cluster, &names),
-        tls::server_ca(cluster, &names, surroundings.server_ca)
-            .as_ref()
-            .map(convert),
-        issuer.as_ref().map(convert),
-        Some(convert(&service_account)),
-        Some(convert(&peers_service(&names))),
-        Some(convert(&client_service(cluster, &names))),
-        Some(convert(&disruption_budget(&names))),
-        Some(convert(&network_policy(&names, surroundings.operator_namespace))),
-        Some(stateful_set(cluster, &names, surroundings)),
+        convert(&tls::server_ca(cluster, &names, surroundings.server_ca))?,
+        convert(&issuer)?,
+        convert(&service_account)?,
+        convert(&peers_service(&names))?,
+        convert(&client_service(cluster, &names))?,
+        convert(&disruption_budget(&names))?,
+        convert(&network_policy(&names, surroundings.operator_namespace))?,
+        Some(stateful_set(cluster, &names, surroundings)?),
     ];
     let objects = objects.into_iter().flatten();
-    objects.map(|object| owned(cluster, &names, object)).collect()
+    Ok(objects.map(|object| owned(cluster, &names, object)).collect())
 }
 
 /// Where an object of a cluster is read and written.
 pub(crate) fn api(object: &DynamicObject, client: &Client) -> Result<Api<DynamicObject>, Error> {
     let types = object.types.clone().unwrap_or_default();
     let kind = GroupVersionKind::try_from(&types).map_err(|_| Error::Incomplete("kind"))?;
-    let namespace = object.namespace().unwrap_or_default();
-    Ok(Api::namespaced_with(
-        client.clone(),
-        &namespace,
-        &ApiResource::from_gvk(&kind),
-    ))
+    let (namespace, resource) = (object.namespace().unwrap_or_default(), ApiResource::from_gvk(&kind));
+    Ok(Api::namespaced_with(client.clone(), &namespace, &resource))
 }
 
 fn service_accounts(names: &Names, TokenIssuer { issuer, jwks }: &TokenIssuer) -> ConfigMap {

@@ -6,7 +6,7 @@ use confman_api::ids::Timestamp;
 use confman_api::internal::{MemberRole, NodeStatus};
 use confman_crds::{ConfmanCluster, ConfmanClusterStatus, Member};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
-use kube::{Api, Resource as _};
+use kube::Resource as _;
 
 use super::governance::{DIFFERS, Governed, PENDING};
 use super::members::{best_informed, is_available};
@@ -109,7 +109,7 @@ pub(super) async fn write(
     context: &Context,
 ) -> Result<(), Error> {
     let names = Names::of(cluster);
-    let api = Api::<ConfmanCluster>::namespaced(context.client.clone(), &names.namespace);
+    let api = context.api::<ConfmanCluster>(&names.namespace);
     patch::status(&api, cluster, cluster.status.as_ref(), status).await
 }
 
@@ -158,13 +158,7 @@ fn waiting(observed: &Observed, reason: &str, message: &str) -> Vec<Wanted> {
 }
 
 fn serving(observed: &Observed) -> Vec<Wanted> {
-    let silent: Vec<_> = observed
-        .nodes
-        .iter()
-        .zip(&observed.answers)
-        .filter(|(_, answer)| answer.as_ref().is_none_or(|status| status.leader.is_none()))
-        .map(|(node, _)| node.pod.as_str())
-        .collect();
+    let silent = observed.pods_where(|answer| answer.is_none_or(|status| status.leader.is_none()));
     if silent.is_empty() {
         conditions::ready("Serving", format!("all {} nodes serve", observed.nodes.len()))
     } else {
@@ -264,12 +258,8 @@ fn role(role: MemberRole) -> &'static str {
 /// write: it is told as often as everything is applied again, and stays as it was in between.
 fn members(observed: &Observed, old: &[Member]) -> Vec<Member> {
     let Some(best) = best_informed(&observed.answers) else {
-        return observed
-            .cluster
-            .status
-            .as_ref()
-            .map(|status| status.members.clone())
-            .unwrap_or_default();
+        let status = observed.cluster.status.as_ref();
+        return status.map(|status| status.members.clone()).unwrap_or_default();
     };
     let member = |ordinal: usize| {
         let node = observed.nodes.get(ordinal)?;

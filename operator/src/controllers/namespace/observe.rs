@@ -5,7 +5,7 @@ use confman_api::internal::ConfigNamespace as Declared;
 use confman_crds::ConfigNamespace;
 use confman_translate as translate;
 use kube::api::ListParams;
-use kube::{Api, Resource as _, ResourceExt as _};
+use kube::{Resource as _, ResourceExt as _};
 
 use super::model::{Known, Observed};
 use super::schema;
@@ -58,7 +58,7 @@ async fn ancestor_to_come(
     if known.iter().any(|known| known.path == path) {
         return Ok(None);
     }
-    let api = Api::<ConfigNamespace>::namespaced(context.client.clone(), &object.namespace().unwrap_or_default());
+    let api = context.api::<ConfigNamespace>(&object.namespace().unwrap_or_default());
     let others = api.list(&ListParams::default()).await;
     let others = others.map_err(Error::kubernetes("list the ConfigNamespaces beside it"))?;
     let cluster = Names::referred_to_by(object);

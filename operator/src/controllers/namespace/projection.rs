@@ -34,7 +34,7 @@ pub(super) async fn project(
     if object.spec.projections.is_empty() && !had_some {
         return Ok(None);
     }
-    let api = Api::<ConfigMap>::namespaced(context.client.clone(), &object.namespace().unwrap_or_default());
+    let api = context.api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let result = Box::pin(project_all(object, &api, courier, context)).await;
     if let Err(Error::Kubernetes { source, .. }) = &result
         && let kube::Error::Api(answer) = source.as_ref()
@@ -175,7 +175,7 @@ async fn is_orphan(object: &ConfigNamespace, present: &ConfigMap, context: &Cont
     else {
         return Ok(false);
     };
-    let api = Api::<ConfigNamespace>::namespaced(context.client.clone(), &object.namespace().unwrap_or_default());
+    let api = context.api::<ConfigNamespace>(&object.namespace().unwrap_or_default());
     let found = api
         .get_opt(of)
         .await

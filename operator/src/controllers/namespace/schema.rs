@@ -7,7 +7,7 @@ use confman_crds::{ConfigNamespace, SchemaConfigMapRef};
 use confman_translate as translate;
 use confman_translate::FieldError;
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
 
 use super::model::{Observed, Plan, SchemaText};
 use crate::error::{Error, is_forbidden};
@@ -22,7 +22,7 @@ pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<
         return Ok(SchemaText::Missing);
     };
     let namespace = object.namespace().unwrap_or_default();
-    let api = Api::<ConfigMap>::namespaced(context.client.clone(), &namespace);
+    let api = context.api::<ConfigMap>(&namespace);
     let map = match api.get_opt(&reference.name).await {
         Err(error) if is_forbidden(&error) => {
             return Ok(SchemaText::Forbidden(let_in(&namespace, &context.namespace, PROJECTOR)));

@@ -6,7 +6,7 @@ use confman_api::stamp::stamp_digest;
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance};
 use confman_translate::pending::shown;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
-use kube::{Api, Resource as _, ResourceExt as _};
+use kube::{Resource as _, ResourceExt as _};
 
 use super::mirror::{CONDITIONS, LEFT_ALONE, Mirror, is_obstacle};
 use super::model::{Done, Known, Observed, Plan, is_settled};
@@ -154,7 +154,7 @@ pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespa
 /// Writes it, if it is not there already.
 pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, context: &Context) -> Result<(), Error> {
     let namespace = observed.object.namespace().unwrap_or_default();
-    let api = Api::<ConfigNamespace>::namespaced(context.client.clone(), &namespace);
+    let api = context.api::<ConfigNamespace>(&namespace);
     let old = observed.object.status.as_ref();
     patch::status(&api, &observed.object, old, status).await
 }

@@ -11,8 +11,8 @@ use confman_crds::{ConfigNamespace, Webhook};
 use confman_translate as translate;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
+use kube::ResourceExt as _;
 use kube::api::{ObjectMeta, Patch, PatchParams};
-use kube::{Api, ResourceExt as _};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 
@@ -36,10 +36,8 @@ pub(super) async fn provide(
     failing: &[FailingWebhook],
     context: &Context,
 ) -> Result<Option<Wanted>, Error> {
-    let conditions = object.status.iter().flat_map(|status| &status.conditions);
-    let had_some = conditions
-        .into_iter()
-        .any(|condition| condition.type_ == WEBHOOKS_READY);
+    let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
+    let had_some = conditions.any(|condition| condition.type_ == WEBHOOKS_READY);
     let webhooks = &object.spec.webhooks;
     if webhooks.is_empty() && !had_some {
         return Ok(None);
@@ -47,7 +45,7 @@ pub(super) async fn provide(
     let (Ok(path), namespace) = (translate::path(&object.spec), object.namespace().unwrap_or_default()) else {
         return Err(Error::Incomplete("valid path"));
     };
-    let api = Api::<Secret>::namespaced(context.client.clone(), &namespace);
+    let api = context.api::<Secret>(&namespace);
     let (mut files, mut troubles) = (BTreeMap::new(), Vec::new());
     for webhook in webhooks {
         let secret = match api.get_opt(&webhook.secret_ref.name).await {
@@ -119,10 +117,7 @@ fn file(path: &NamespacePath, webhook: &Webhook, secret: Option<&Secret>) -> Res
             format!("webhook {}: Secret {name} {what}", webhook.name),
         )
     };
-    let entry = |entry: &str| {
-        let bytes = secret.data.as_ref().and_then(|data| data.get(entry));
-        bytes.and_then(|bytes| std::str::from_utf8(&bytes.0).ok())
-    };
+    let entry = |entry: &str| crate::secret::text(secret, entry);
     // The label says what it is for, and this whose it is: several teams may share a Kubernetes namespace, and a message
     // brings the token to whatever URL its webhook has.
     let owner = entry("namespace").and_then(|owner| NamespacePath::parse(owner.trim()).ok());
@@ -136,12 +131,8 @@ fn file(path: &NamespacePath, webhook: &Webhook, secret: Option<&Secret>) -> Res
         return Err(("SecretOfAnother", message));
     }
     let mut text = format!("only: {path}\n");
-    for line in entry("key")
-        .unwrap_or_default()
-        .lines()
-        .map(str::trim)
-        .filter(|line| !line.is_empty())
-    {
+    let keys = entry("key").unwrap_or_default().lines();
+    for line in keys.map(str::trim).filter(|line| !line.is_empty()) {
         if !line.starts_with("whsec_") {
             return Err(damaged(
                 "has an entry `key` with a line that does not begin with whsec_",
@@ -171,7 +162,7 @@ fn file(path: &NamespacePath, webhook: &Webhook, secret: Option<&Secret>) -> Res
 /// Each namespace applies its own files as a field manager of its own, so that what it gives up goes.
 async fn write(object: &ConfigNamespace, files: BTreeMap<String, ByteString>, context: &Context) -> Result<(), Error> {
     let names = Names::referred_to_by(object);
-    let api = Api::<Secret>::namespaced(context.client.clone(), &names.namespace);
+    let api = context.api::<Secret>(&names.namespace);
     let name = names.webhooks_secret();
     let of = format!("{}/{}", object.namespace().unwrap_or_default(), object.name_any());
     let of = Digest::of(of.as_bytes()).to_string();

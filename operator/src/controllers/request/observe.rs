@@ -6,8 +6,8 @@ use confman_api::client::CourierClient;
 use confman_api::ids::RequestId;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_translate::text::cut;
+use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
-use kube::{Api, ResourceExt as _};
 
 use super::model::{NAMESPACE_MISSING, Observed, View};
 use crate::error::{Error, with_causes};
@@ -32,7 +32,7 @@ pub(super) async fn observe(seen: &RequestSummary, context: &Context) -> Result<
     let object = if let Some(object) = as_seen(seen, context) {
         object
     } else {
-        let api = Api::<PublishRequest>::namespaced(context.client.clone(), &namespace);
+        let api = context.api::<PublishRequest>(&namespace);
         match api.get_opt(&seen.name_any()).await {
             Ok(Some(object)) if object.uid() == seen.uid() => object,
             Ok(Some(_) | None) => return Ok(Looked::Gone),
@@ -124,7 +124,7 @@ async fn declared(namespace: &str, name: &str, context: &Context) -> Result<Opti
     if let Some(seen) = seen.filter(|seen| revision(seen).is_some()) {
         return Ok(Some(seen));
     }
-    let api = Api::<ConfigNamespace>::namespaced(context.client.clone(), namespace);
+    let api = context.api::<ConfigNamespace>(namespace);
     let found = api.get_opt(name).await;
     Ok(found
         .map_err(Error::kubernetes("read the ConfigNamespace"))?

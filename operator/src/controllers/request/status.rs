@@ -5,7 +5,7 @@ use confman_api::publish_request::StepView;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Violation};
 use confman_translate::changes;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use kube::{Api, Resource as _, ResourceExt as _};
+use kube::{Resource as _, ResourceExt as _};
 
 use super::model::{Done, NAMESPACE_MISSING, Observed, Plan};
 use crate::error::Error;
@@ -208,7 +208,7 @@ pub(super) async fn write(
 ) -> Result<Option<String>, Error> {
     let namespace = seen.namespace().unwrap_or_default();
     // The answer of the API server is not parsed further than the watch is: it may be too deep.
-    let api = Api::<RequestSummary>::namespaced(context.client.clone(), &namespace);
+    let api = context.api::<RequestSummary>(&namespace);
     patch::status_since(&api, seen, read, old, status).await
 }
 

@@ -3,11 +3,9 @@
 
 mod whole;
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use confman_crds::PublishRequest;
-use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use kube::Resource;
 use serde::de::{Error as _, IgnoredAny};
@@ -17,7 +15,8 @@ use serde_json::value::RawValue;
 use self::whole::Whole;
 
 /// A `PublishRequest` as far as it matters before its turn.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize, Resource)]
+#[resource(inherit = PublishRequest)]
 pub struct RequestSummary {
     /// Names, UID, and what tools track it by.
     pub metadata: ObjectMeta,
@@ -154,63 +153,24 @@ struct MetadataSummary {
 
 /// `managedFields` is as deep as the value, so it must not be parsed either.
 fn seen_metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectMeta, D::Error> {
-    let MetadataSummary {
-        name,
-        namespace,
-        uid,
-        resource_version,
-        generation,
-        creation_timestamp,
-        deletion_timestamp,
-        labels,
-        annotations,
-    } = MetadataSummary::deserialize(deserializer)?;
+    let seen = MetadataSummary::deserialize(deserializer)?;
     // An annotation may be as large as the value; of all of them only those that track are of use.
     let tracking = |mut all: BTreeMap<String, String>| {
         all.retain(|name, _| TRACKING.contains(&name.as_str()));
         Some(all)
     };
     Ok(ObjectMeta {
-        labels: tracking(labels),
-        annotations: tracking(annotations),
-        name,
-        namespace,
-        uid,
-        resource_version,
-        generation,
-        creation_timestamp,
-        deletion_timestamp,
+        labels: tracking(seen.labels),
+        annotations: tracking(seen.annotations),
+        name: seen.name,
+        namespace: seen.namespace,
+        uid: seen.uid,
+        resource_version: seen.resource_version,
+        generation: seen.generation,
+        creation_timestamp: seen.creation_timestamp,
+        deletion_timestamp: seen.deletion_timestamp,
         ..ObjectMeta::default()
     })
-}
-
-impl Resource for RequestSummary {
-    type DynamicType = ();
-    type Scope = NamespaceResourceScope;
-
-    fn kind((): &()) -> Cow<'_, str> {
-        PublishRequest::kind(&())
-    }
-
-    fn group((): &()) -> Cow<'_, str> {
-        PublishRequest::group(&())
-    }
-
-    fn version((): &()) -> Cow<'_, str> {
-        PublishRequest::version(&())
-    }
-
-    fn plural((): &()) -> Cow<'_, str> {
-        PublishRequest::plural(&())
-    }
-
-    fn meta(&self) -> &ObjectMeta {
-        &self.metadata
-    }
-
-    fn meta_mut(&mut self) -> &mut ObjectMeta {
-        &mut self.metadata
-    }
 }
 
 #[cfg(test)]

@@ -1,13 +1,14 @@
 //! Does one thing in a cluster that works, and tells what was done.
 
+use std::fmt::Debug;
+
 use confman_api::client::{ClientError, CourierClient};
 use confman_api::cluster::{MembershipBody, TransferBody};
 use confman_api::internal::MemberRole;
-use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
-use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
@@ -23,8 +24,8 @@ const NO_EXPANSION: &str = "must support resize";
 /// Does it. What a node refuses is tried again with the next look, and said until then.
 pub(crate) async fn execute(act: &Act, observed: &Observed, context: &Context, done: &mut Done) -> Result<(), Error> {
     let courier = context.couriers.get(&observed.cluster).await?;
-    let namespace = Names::of(&observed.cluster).namespace;
-    let cluster = Objects { context, namespace };
+    let names = Names::of(&observed.cluster);
+    let (pods, claims) = (context.api::<Pod>(&names.namespace), context.api(&names.namespace));
     let happened = match act {
         Act::AddMember { pod, address } => {
             let body = MembershipBody {
@@ -47,7 +48,7 @@ pub(crate) async fn execute(act: &Act, observed: &Observed, context: &Context, d
             led.map(|_| ("LeaderMoved", pod, "has handed the leadership over"))
         }
         Act::ReplacePod { pod, uid } => {
-            cluster.delete::<Pod>(pod, Some(uid)).await?;
+            delete(&pods, pod, Some(uid)).await?;
             Some(("PodReplaced", pod, "is replaced by one with the settings of now"))
         }
         Act::RenewVolume {
@@ -62,8 +63,8 @@ pub(crate) async fn execute(act: &Act, observed: &Observed, context: &Context, d
                 return Ok(());
             }
             // The claim first: it goes with the pod, and the next pod gets a new one.
-            cluster.delete::<PersistentVolumeClaim>(claim, None).await?;
-            cluster.delete::<Pod>(pod, Some(uid)).await?;
+            delete(&claims, claim, None).await?;
+            delete(&pods, pod, Some(uid)).await?;
             Some((
                 "VolumeRenewed",
                 pod,
@@ -71,15 +72,14 @@ pub(crate) async fn execute(act: &Act, observed: &Observed, context: &Context, d
             ))
         }
         Act::GrowVolume { claim, size } => {
-            if let Some(said) = cluster.grow(claim, size).await? {
+            if let Some(said) = grow(&claims, claim, size).await? {
                 done.stuck = Some(("VolumesCannotGrow", cannot_grow(claim, &said, observed)));
             }
             None
         }
         Act::RemakeStatefulSet => {
-            let api = cluster.api::<StatefulSet>();
-            let name = Names::of(&observed.cluster).cluster;
-            gone(api.delete(&name, &DeleteParams::orphan()).await.map(drop))?;
+            let api = context.api::<StatefulSet>(&names.namespace);
+            gone(api.delete(&names.cluster, &DeleteParams::orphan()).await.map(drop))?;
             None
         }
     };
@@ -108,48 +108,31 @@ async fn is_stranger(node_id: &str, observed: &Observed, courier: &CourierClient
     leader.status().await.is_ok_and(|status| !is_known(&status))
 }
 
-/// The objects of one cluster.
-struct Objects<'a> {
-    context: &'a Context,
-    namespace: String,
+/// Deletes the object `name`, if it still is the one with this UID.
+async fn delete<K: Clone + DeserializeOwned + Debug>(
+    api: &Api<K>,
+    name: &str,
+    uid: Option<&String>,
+) -> Result<(), Error> {
+    let preconditions = uid.map(|uid| Preconditions {
+        uid: Some(uid.clone()),
+        resource_version: None,
+    });
+    let params = DeleteParams {
+        preconditions,
+        ..DeleteParams::default()
+    };
+    gone(api.delete(name, &params).await.map(drop))
 }
 
-impl Objects<'_> {
-    fn api<K>(&self) -> Api<K>
-    where
-        K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
-    {
-        Api::namespaced(self.context.client.clone(), &self.namespace)
-    }
-
-    /// Deletes the object `name`, if it still is the one with this UID.
-    async fn delete<K>(&self, name: &str, uid: Option<&String>) -> Result<(), Error>
-    where
-        K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + DeserializeOwned + std::fmt::Debug,
-    {
-        let preconditions = uid.map(|uid| Preconditions {
-            uid: Some(uid.clone()),
-            resource_version: None,
-        });
-        let params = DeleteParams {
-            preconditions,
-            ..DeleteParams::default()
-        };
-        gone(self.api::<K>().delete(name, &params).await.map(drop))
-    }
-
-    /// Asks for a larger volume; what Kubernetes says if it refuses.
-    async fn grow(&self, claim: &str, size: &str) -> Result<Option<String>, Error> {
-        let patch = Patch::Merge(json!({"spec": {"resources": {"requests": {"storage": size}}}}));
-        let params = PatchParams {
-            field_manager: Some(FIELD_MANAGER.to_owned()),
-            ..PatchParams::default()
-        };
-        match self.api::<PersistentVolumeClaim>().patch(claim, &params, &patch).await {
-            Ok(_) => Ok(None),
-            Err(kube::Error::Api(answer)) if matches!(answer.code, 403 | 422) => Ok(Some(answer.message)),
-            Err(error) => Err(Error::kubernetes("ask for a larger volume")(error)),
-        }
+/// Asks for a larger volume; what Kubernetes says if it refuses.
+async fn grow(api: &Api<PersistentVolumeClaim>, claim: &str, size: &str) -> Result<Option<String>, Error> {
+    let patch = Patch::Merge(json!({"spec": {"resources": {"requests": {"storage": size}}}}));
+    let params = PatchParams::apply(FIELD_MANAGER);
+    match api.patch(claim, &params, &patch).await {
+        Ok(_) => Ok(None),
+        Err(kube::Error::Api(answer)) if matches!(answer.code, 403 | 422) => Ok(Some(answer.message)),
+        Err(error) => Err(Error::kubernetes("ask for a larger volume")(error)),
     }
 }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
 use kube::api::ListParams;
-use kube::{Api, ResourceExt as _};
 
 use super::obstacles;
 use crate::controllers::cluster::model::PodSeen;
@@ -16,7 +16,7 @@ use crate::runtime::context::Context;
 
 /// The pods of the cluster, in ordinal order; none where there is none.
 pub(crate) async fn observe(names: &Names, count: usize, context: &Context) -> Result<Vec<Option<PodSeen>>, Error> {
-    let api = Api::<Pod>::namespaced(context.client.clone(), &names.namespace);
+    let api = context.api::<Pod>(&names.namespace);
     let listed = api.list(&ListParams::default().labels(&names.pod_labels())).await;
     let listed = listed.map_err(Error::kubernetes("list the pods of the cluster"))?;
     let mut found: BTreeMap<String, PodSeen> = listed.items.iter().map(|pod| (pod.name_any(), seen(pod))).collect();

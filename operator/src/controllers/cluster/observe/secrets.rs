@@ -51,7 +51,7 @@ pub(crate) async fn serving_certificate(
         TlsMode::Managed => return Ok(Shown::Certificate(authority.and_then(|secret| text(secret, CA)))),
         TlsMode::Secret | TlsMode::CertManager => secret_name(tls, &names),
     };
-    let secrets = Api::<Secret>::namespaced(context.client.clone(), &names.namespace);
+    let secrets = context.api::<Secret>(&names.namespace);
     let found = secrets.get_opt(&name).await;
     let found = found.map_err(Error::kubernetes("read the Secret with the certificate for clients"))?;
     let is_whole = |secret: &Secret| [CERTIFICATE, KEY].iter().all(|entry| text(secret, entry).is_some());
@@ -65,8 +65,8 @@ pub(crate) async fn serving_certificate(
 }
 
 fn text(secret: &Secret, entry: &str) -> Option<String> {
-    let bytes = secret.data.as_ref()?.get(entry)?;
-    String::from_utf8(bytes.0.clone()).ok().filter(|text| !text.is_empty())
+    let text = crate::secret::text(secret, entry)?;
+    (!text.is_empty()).then(|| text.to_owned())
 }
 
 /// Whether the API server knows the kinds of cert-manager.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use kube::ResourceExt as _;
 use kube::api::ListParams;
-use kube::{Api, ResourceExt as _};
 
 use crate::controllers::cluster::model::ClaimSeen;
 use crate::controllers::cluster::resources::statefulset::STORAGE;
@@ -16,7 +16,7 @@ use crate::runtime::context::Context;
 
 /// The claims of the cluster, in ordinal order; none where there is none.
 pub(crate) async fn observe(names: &Names, count: usize, context: &Context) -> Result<Vec<Option<ClaimSeen>>, Error> {
-    let api = Api::<PersistentVolumeClaim>::namespaced(context.client.clone(), &names.namespace);
+    let api = context.api::<PersistentVolumeClaim>(&names.namespace);
     let listed = api.list(&ListParams::default().labels(&names.pod_labels())).await;
     let listed = listed.map_err(Error::kubernetes("list the volume claims of the cluster"))?;
     let mut found: BTreeMap<_, _> = listed

@@ -5,27 +5,22 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use crate::controllers::cluster::members::Members;
 use crate::controllers::cluster::model::{Act, Change, Observed, PodSeen};
 use crate::controllers::cluster::resources::pod::cluster_of;
-use crate::controllers::cluster::resources::settings::{self, SETTINGS};
+use crate::controllers::cluster::resources::settings;
 
 /// Reason of the condition while pods are replaced.
 const ROLLING: &str = "RollingUpdate";
 
 /// Whether pods that are made now are of the cluster `id`.
 pub(crate) fn are_made_for(observed: &Observed, id: &str) -> bool {
-    let Some(set) = &observed.stateful_set else {
-        return false;
-    };
-    let made_for = set
-        .spec
-        .as_ref()
-        .and_then(|spec| cluster_of(spec.template.spec.as_ref()?));
-    is_seen(set) && made_for.as_deref() == Some(id)
+    let spec = current_set(observed).and_then(|set| set.spec.as_ref()?.template.spec.as_ref());
+    spec.and_then(cluster_of).as_deref() == Some(id)
 }
 
-/// Whether the last change of the `StatefulSet` holds for new pods.
-fn is_seen(set: &StatefulSet) -> bool {
+/// The `StatefulSet`, once its last change holds for new pods.
+fn current_set(observed: &Observed) -> Option<&StatefulSet> {
+    let set = observed.stateful_set.as_ref()?;
     let seen = set.status.as_ref().and_then(|status| status.observed_generation);
-    seen >= set.metadata.generation
+    (seen >= set.metadata.generation).then_some(set)
 }
 
 /// Pods by ordinal.
@@ -42,12 +37,7 @@ fn outdated(observed: &Observed) -> (Pods<'_>, Pods<'_>) {
 
 /// Whether pods that are made now have the settings of now.
 fn is_template_current(observed: &Observed) -> bool {
-    let Some(set) = &observed.stateful_set else {
-        return false;
-    };
-    let template = set.spec.as_ref().and_then(|spec| spec.template.metadata.as_ref());
-    let settings = template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS));
-    is_seen(set) && settings == Some(&settings::digest(&observed.cluster.spec))
+    current_set(observed).is_some_and(|set| settings::are_applied(&observed.cluster.spec, set))
 }
 
 fn replace(observed: &Observed, ordinal: usize, pod: &PodSeen) -> Act {

@@ -224,12 +224,7 @@ pub(crate) fn go_on(observed: &Observed, steps: &mut Vec<Step>) -> Option<Standi
         let own = idle.filter(|act| matches!(act, Act::ReplacePod { pod: replaced, .. } if replaced == pod));
         steps.extend(own.map(Step::Change));
     }
-    steps.extend(
-        volumes::grow(observed)
-            .into_iter()
-            .flat_map(|change| change.acts)
-            .map(Step::Change),
-    );
+    steps.extend(volumes::grow(observed).into_iter().flat_map(Change::into_steps));
     let namespace = Names::of(&observed.cluster).namespace;
     let message = format!(
         "the volume of {pod} becomes the first of cluster {}, made of what is left of {lost}: kubectl -n {namespace} logs {pod} -c \

@@ -32,9 +32,7 @@ pub(crate) fn keys_standing(observed: &Observed) -> Option<Standing> {
         return Some(Standing::Stalled(reason, message));
     }
     let secret = observed.cluster.spec.encryption_key_secret_ref.as_ref()?;
-    let answers = observed.nodes.iter().zip(&observed.answers);
-    let without = answers.filter(|(_, answer)| answer.as_ref().is_some_and(|answer| answer.sealing_key.is_none()));
-    let without: Vec<_> = without.map(|(node, _)| node.pod.as_str()).collect();
+    let without = observed.pods_where(|answer| answer.is_some_and(|answer| answer.sealing_key.is_none()));
     if without.is_empty() {
         return None;
     }

@@ -33,7 +33,7 @@ pub(crate) fn observed() -> Observed {
         "spec": {"replicas": 3, "image": "confman-node:1", "rootAdmins": ["user:platform"],
             "auth": {"apiKeysSecretRef": {"name": "keys"}}}});
     let cluster: ConfmanCluster = serde_json::from_value(cluster).expect("a cluster");
-    let due = Some(children(&cluster, &SURROUNDINGS));
+    let due = Some(children(&cluster, &SURROUNDINGS).expect("objects"));
     let nodes = parse_elsewhere("apps/demo=https://a:1|a:2,https://b:1|b:2,https://c:1|c:2").expect("addresses");
     Observed {
         cluster,
@@ -306,7 +306,7 @@ fn the_objects_of_a_cluster() {
         token_issuer: Some(&issuer),
         ..*SURROUNDINGS
     };
-    insta::assert_yaml_snapshot!(children(&observed().cluster, &surroundings));
+    insta::assert_yaml_snapshot!(children(&observed().cluster, &surroundings).expect("objects"));
 }
 
 #[test]
@@ -315,7 +315,7 @@ fn every_object_has_the_labels_and_annotations_of_the_spec_beside_its_own() {
     let given = json!({"labels": {"team": "platform"}, "annotations": {"mesh": "off"}});
     cluster.spec.metadata = serde_json::from_value(given).expect("labels and annotations");
     cluster.spec.service_account_annotations = [("role".to_owned(), "backups".to_owned())].into();
-    let objects = json!(children(&cluster, &SURROUNDINGS));
+    let objects = json!(children(&cluster, &SURROUNDINGS).expect("objects"));
     let objects = objects.as_array().expect("a list");
     let pods = objects.iter().filter_map(|object| object.pointer("/spec/template"));
     let mut roles = 0;
@@ -331,7 +331,7 @@ fn every_object_has_the_labels_and_annotations_of_the_spec_beside_its_own() {
 
 /// The pods as the StatefulSet makes them.
 fn pod(cluster: &ConfmanCluster, surroundings: &Surroundings<'_>) -> Value {
-    let objects = children(cluster, surroundings);
+    let objects = children(cluster, surroundings).expect("objects");
     let mut sets = objects
         .iter()
         .filter_map(|object| object.data.get("spec")?.get("template"));

@@ -15,7 +15,8 @@ use super::secrets::CLIENTS;
 use super::settings::{self, variable};
 use super::tls;
 use crate::controllers::cluster::model::{STAMP_KEYS, Surroundings};
-use crate::names::Names;
+use crate::error::Error;
+use crate::names::{Names, has_recorded_id};
 use crate::node_client::courier::{CERTIFICATE, INTERNAL_PORT, KEY, PEER_PORT};
 
 /// Group that volumes are given to, so that nodes may write there whatever user their image names.
@@ -39,7 +40,7 @@ pub(super) const PEERS: Port = ("peers", PEER_PORT);
 pub(super) const METRICS: Port = ("metrics", 9090);
 pub(super) const PORTS: [Port; 4] = [HTTP, INTERNAL, PEERS, METRICS];
 
-pub(super) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surroundings<'_>) -> PodSpec {
+pub(super) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surroundings<'_>) -> Result<PodSpec, Error> {
     let pull_secrets = &cluster.spec.image_pull_secrets;
     let mut pod = PodSpec {
         service_account_name: Some(names.cluster.clone()),
@@ -56,10 +57,11 @@ pub(super) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surrou
             }),
             ..PodSecurityContext::default()
         }),
-        image_pull_secrets: (!pull_secrets.is_empty()).then(|| convert(pull_secrets)),
-        ..settings::placement(cluster, &selector(names))
+        image_pull_secrets: convert(&(!pull_secrets.is_empty()).then_some(pull_secrets))?,
+        ..settings::placement(cluster, &selector(names))?
     };
     let mut node = container(cluster, names, surroundings.cluster_id);
+    node.resources = convert(&cluster.spec.resources)?;
     for volume in config_volumes(cluster, names) {
         mount_config(&mut pod, &mut node, volume);
     }
@@ -86,7 +88,7 @@ pub(super) fn pod(cluster: &ConfmanCluster, names: &Names, surroundings: &Surrou
         );
     }
     pod.containers = vec![node];
-    pod
+    Ok(pod)
 }
 
 fn container(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Container {
@@ -134,7 +136,6 @@ fn container(cluster: &ConfmanCluster, names: &Names, cluster_id: &str) -> Conta
             ..SecurityContext::default()
         }),
         volume_mounts: Some(vec![volume_mount("data", DATA_DIR)]),
-        resources: convert(&cluster.spec.resources),
         ..Container::default()
     }
 }
@@ -218,10 +219,7 @@ fn tls_volume(cluster: &ConfmanCluster, names: &Names) -> Option<Volume> {
 /// Adds what the spec says of backups and of a restore.
 fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster, names: &Names) {
     // Once the cluster exists there is nothing to restore, and its pods must start without the backup.
-    let exists = cluster
-        .status
-        .as_ref()
-        .is_some_and(|status| status.cluster_id.is_some());
+    let exists = has_recorded_id(cluster);
     let restore = cluster.spec.restore_from.as_ref().filter(|_| !exists);
     // Copied before the node gets the settings of its own backups.
     let restore = restore.map(|restore| (&restore.source, restore_container(node, restore, names)));

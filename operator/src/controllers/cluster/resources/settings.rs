@@ -6,6 +6,7 @@
 
 use confman_api::digest::Digest;
 use confman_crds::{ConfmanCluster, ConfmanClusterSpec, Placement, Tracing};
+use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
     Affinity, EnvVar, EnvVarSource, PodAffinityTerm, PodAntiAffinity, PodSpec, SecretKeySelector,
     TopologySpreadConstraint, WeightedPodAffinityTerm,
@@ -14,6 +15,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use serde_json::{Value, json};
 
 use super::convert::convert;
+use crate::error::Error;
 
 /// Annotation of a pod: digest of the settings that it was made with.
 pub(crate) const SETTINGS: &str = "confman.io/settings";
@@ -51,6 +53,12 @@ pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     hex::encode(Digest::of(settings.to_string().as_bytes()).as_bytes())[..16].to_owned()
 }
 
+/// Whether the pod template of `set` was made from `spec`.
+pub(crate) fn are_applied(spec: &ConfmanClusterSpec, set: &StatefulSet) -> bool {
+    let template = set.spec.as_ref().and_then(|set| set.template.metadata.as_ref());
+    template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS)) == Some(&digest(spec))
+}
+
 /// Variables of the node's program that the spec sets; each unset one has the program's own default.
 pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
     let raft = spec.raft.unwrap_or_default();
@@ -81,17 +89,12 @@ pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
 
 /// The standard variables of OpenTelemetry.
 fn tracing(tracing: &Tracing) -> Vec<EnvVar> {
-    let Tracing {
-        endpoint,
-        sampling_rate_per_million,
-        headers_secret_ref,
-    } = tracing;
-    let mut variables = vec![variable("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint)];
-    if let Some(rate) = sampling_rate_per_million {
+    let mut variables = vec![variable("OTEL_EXPORTER_OTLP_ENDPOINT", &tracing.endpoint)];
+    if let Some(rate) = tracing.sampling_rate_per_million {
         variables.push(variable("OTEL_TRACES_SAMPLER", &"parentbased_traceidratio"));
-        variables.push(variable("OTEL_TRACES_SAMPLER_ARG", &(f64::from(*rate) / 1e6)));
+        variables.push(variable("OTEL_TRACES_SAMPLER_ARG", &(f64::from(rate) / 1e6)));
     }
-    variables.extend(headers_secret_ref.iter().map(|secret| EnvVar {
+    variables.extend(tracing.headers_secret_ref.iter().map(|secret| EnvVar {
         name: "OTEL_EXPORTER_OTLP_HEADERS".to_owned(),
         value: None,
         value_from: Some(EnvVarSource {
@@ -107,7 +110,7 @@ fn tracing(tracing: &Tracing) -> Vec<EnvVar> {
 }
 
 /// Fields of the pod that say where it may run; `selector` finds the pods of the cluster.
-pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> PodSpec {
+pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> Result<PodSpec, Error> {
     let Placement {
         node_selector,
         tolerations,
@@ -115,8 +118,8 @@ pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> P
         topology_spread_constraints,
         priority_class_name,
     } = cluster.spec.placement.clone().unwrap_or_default();
-    let mut spread: Vec<TopologySpreadConstraint> = convert(&topology_spread_constraints);
-    let mut affinity: Option<Affinity> = convert(&affinity);
+    let mut spread: Vec<TopologySpreadConstraint> = convert(&topology_spread_constraints)?;
+    let mut affinity: Option<Affinity> = convert(&affinity)?;
     if spread.is_empty() {
         spread.extend(
             [HOST, "topology.kubernetes.io/zone"].map(|key| TopologySpreadConstraint {
@@ -146,14 +149,14 @@ pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> P
     for constraint in &mut spread {
         constraint.label_selector = Some(selector.clone());
     }
-    PodSpec {
+    Ok(PodSpec {
         topology_spread_constraints: Some(spread),
         node_selector: (!node_selector.is_empty()).then_some(node_selector),
-        tolerations: (!tolerations.is_empty()).then(|| convert(&tolerations)),
+        tolerations: convert(&(!tolerations.is_empty()).then_some(tolerations))?,
         affinity,
         priority_class_name,
         ..PodSpec::default()
-    }
+    })
 }
 
 pub(crate) fn variable(name: &str, value: &dyn ToString) -> EnvVar {
@@ -236,7 +239,7 @@ mod tests {
     fn pods_avoid_each_other_s_machines_unless_the_spec_says_how_to_spread_them() {
         let avoid = |said: Value| {
             let cluster = ConfmanCluster::new("demo", spec(json!({"placement": said})));
-            json!(placement(&cluster, &LabelSelector::default()))["affinity"]["podAntiAffinity"]
+            json!(placement(&cluster, &LabelSelector::default()).expect("a pod"))["affinity"]["podAntiAffinity"]
                 .to_string()
                 .contains(HOST)
         };

@@ -16,13 +16,18 @@ use super::metadata::{annotations, labels, named, selector};
 use super::pod::pod;
 use super::settings::{self, SETTINGS};
 use crate::controllers::cluster::model::Surroundings;
+use crate::error::Error;
 use crate::names::Names;
 
 /// Name of a volume's size among its resources.
 pub(crate) const STORAGE: &str = "storage";
 
-pub(super) fn stateful_set(cluster: &ConfmanCluster, names: &Names, surroundings: &Surroundings<'_>) -> DynamicObject {
-    let deletion: String = convert(&cluster.spec.volumes.unwrap_or_default().deletion_policy);
+pub(super) fn stateful_set(
+    cluster: &ConfmanCluster,
+    names: &Names,
+    surroundings: &Surroundings<'_>,
+) -> Result<DynamicObject, Error> {
+    let deletion: String = convert(&cluster.spec.volumes.unwrap_or_default().deletion_policy)?;
     let settings = [(SETTINGS.to_owned(), settings::digest(&cluster.spec))];
     let mut set: DynamicObject = convert(&StatefulSet {
         metadata: named(&names.cluster),
@@ -45,18 +50,18 @@ pub(super) fn stateful_set(cluster: &ConfmanCluster, names: &Names, surroundings
                     annotations: Some(annotations(cluster, settings.into())),
                     ..ObjectMeta::default()
                 }),
-                spec: Some(pod(cluster, names, surroundings)),
+                spec: Some(pod(cluster, names, surroundings)?),
             },
             volume_claim_templates: Some(vec![claim(surroundings.storage)]),
             ..StatefulSetSpec::default()
         }),
         status: None,
-    });
+    })?;
     // k8s-openapi adds these two; the template is immutable, so it is applied exactly as it was created.
     if let Some(Value::Object(claim)) = set.data.pointer_mut("/spec/volumeClaimTemplates/0") {
         claim.retain(|field, _| field != "apiVersion" && field != "kind");
     }
-    set
+    Ok(set)
 }
 
 fn claim(storage: &Storage) -> PersistentVolumeClaim {

@@ -87,7 +87,7 @@ fn objects_and_settings_digests_are_those_of_the_first_release() {
         for (stage, id) in [("new", None), ("recovered", Some("cluster-1"))] {
             let metadata = json!({"name": "demo", "namespace": "apps", "uid": "cluster-0"});
             let cluster: ConfmanCluster =
-                convert(&json!({"metadata": metadata, "spec": spec, "status": {"clusterId": id}}));
+                convert(&json!({"metadata": metadata, "spec": spec, "status": {"clusterId": id}})).expect("a cluster");
             let surroundings = Surroundings {
                 pods: 3,
                 storage: &cluster.spec.storage,
@@ -98,7 +98,7 @@ fn objects_and_settings_digests_are_those_of_the_first_release() {
                 chooses_ids: id.is_some(),
                 recovered: id.map(|_| (&recovery, "demo-0:8445")),
             };
-            let objects = Digest::of_canonical(&json!(children(&cluster, &surroundings)));
+            let objects = Digest::of_canonical(&json!(children(&cluster, &surroundings).expect("objects")));
             lines.push(format!(
                 "{name}, {stage}: {} {objects}",
                 settings::digest(&cluster.spec)

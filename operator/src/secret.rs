@@ -1,0 +1,35 @@
+//! Reads and writes Secrets.
+
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use kube::Api;
+use kube::api::PostParams;
+
+/// An entry of `secret`; none if it is missing or not UTF-8.
+pub(crate) fn text<'s>(secret: &'s Secret, entry: &str) -> Option<&'s str> {
+    std::str::from_utf8(&secret.data.as_ref()?.get(entry)?.0).ok()
+}
+
+/// Creates the Secret `name`, or replaces the one that was `found`, at its resource version. None if another replica wrote first.
+pub(crate) async fn write(
+    api: &Api<Secret>,
+    name: &str,
+    found: Option<Secret>,
+    data: impl IntoIterator<Item = (String, ByteString)>,
+) -> kube::Result<Option<Secret>> {
+    let mut secret = Secret {
+        data: Some(data.into_iter().collect()),
+        ..Secret::default()
+    };
+    let written = if let Some(found) = found {
+        secret.metadata = found.metadata;
+        api.replace(name, &PostParams::default(), &secret).await
+    } else {
+        secret.metadata.name = Some(name.to_owned());
+        api.create(&PostParams::default(), &secret).await
+    };
+    match written {
+        Err(kube::Error::Api(status)) if status.code == 409 => Ok(None),
+        written => written.map(Some),
+    }
+}
