@@ -42,8 +42,9 @@ pub struct Proposal {
 }
 
 /// Every intent the state machine knows; one variant, one file under `apply/commands/`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "camelCase")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Command {
     /// Bootstraps the state: cluster record, root namespace, first stamp key. Once.
     InitialiseCluster(InitialiseCluster),

@@ -95,7 +95,7 @@ pub struct RunArgs {
     #[arg(long, env = "CONFMAN_SEALING_KEYS")]
     pub sealing_keys: Option<PathBuf>,
     /// UID of the `ConfmanCluster`.
-    #[arg(long, env = "CONFMAN_CLUSTER_ID", value_parser = parse_cluster_id)]
+    #[arg(long, env = "CONFMAN_CLUSTER_ID", value_parser = ClusterId::parse)]
     pub cluster_id: ClusterId,
     /// Bytes of log since the last snapshot that trigger the next.
     #[arg(long, env = "CONFMAN_SNAPSHOT_LOG_BYTES", default_value_t = 64 << 20)]
@@ -225,7 +225,7 @@ pub struct NewClusterArgs {
     #[arg(long, env = "CONFMAN_DATA_DIR")]
     pub data_dir: PathBuf,
     /// Id of the new cluster: another than that of the old one, so that what is left of that cannot mix with it.
-    #[arg(long, env = "CONFMAN_CLUSTER_ID", value_parser = parse_cluster_id)]
+    #[arg(long, env = "CONFMAN_CLUSTER_ID", value_parser = ClusterId::parse)]
     pub cluster_id: ClusterId,
     /// Where peers reach the first node, `host:port`.
     #[arg(long, env = "CONFMAN_ADVERTISE")]
@@ -249,7 +249,7 @@ pub struct RestoreArgs {
     #[arg(long)]
     pub backup: Option<String>,
     /// Cluster whose backup it is, where there are several.
-    #[arg(long, value_parser = parse_cluster_id)]
+    #[arg(long, value_parser = ClusterId::parse)]
     pub from_cluster_id: Option<ClusterId>,
     /// Restore everything up to this log index, and nothing after it; all of the backup if not given.
     #[arg(long)]
@@ -270,7 +270,7 @@ pub struct RestoreArgs {
 #[derive(Clone, Debug, clap::Args)]
 pub struct RecoverArgs {
     /// Id of the cluster that is lost, as a proof that this is the right volume.
-    #[arg(long, value_parser = parse_cluster_id)]
+    #[arg(long, value_parser = ClusterId::parse)]
     pub lost_cluster_id: ClusterId,
     /// Say how far the log of the volume goes, and change nothing.
     #[arg(long)]
@@ -345,7 +345,7 @@ pub struct IssueArgs {
     #[arg(long, default_value = "prod", value_parser = parse_environment)]
     pub environment: String,
     /// Only for this config namespace and those below it.
-    #[arg(long, value_parser = parse_namespace)]
+    #[arg(long, value_parser = NamespacePath::parse)]
     pub namespace: Option<NamespacePath>,
     /// Only for reading.
     #[arg(long)]
@@ -432,16 +432,8 @@ pub const fn default_disk_reserve_bytes() -> u64 {
     256 << 20
 }
 
-fn parse_namespace(text: &str) -> Result<NamespacePath, String> {
-    NamespacePath::parse(text).map_err(|error| error.to_string())
-}
-
 fn parse_time(text: &str) -> Result<Timestamp, String> {
     Timestamp::try_from(text.to_owned()).map_err(|error| error.to_string())
-}
-
-fn parse_cluster_id(text: &str) -> Result<ClusterId, String> {
-    ClusterId::parse(text).map_err(|error| error.to_string())
 }
 
 fn parse_environment(text: &str) -> Result<String, String> {

@@ -4,7 +4,6 @@
 mod files;
 mod live;
 
-use std::fmt;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -221,15 +220,10 @@ fn require_uri(certificate: &CertificateDer<'_>, uri: &str) -> Result<(), rustls
 }
 
 /// Verifies that a server is a node of this cluster.
+#[derive(Debug)]
 struct NodeServer {
     web_pki: Arc<WebPkiServerVerifier>,
     uri: String,
-}
-
-impl fmt::Debug for NodeServer {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "NodeServer({})", self.uri)
-    }
 }
 
 impl ServerCertVerifier for NodeServer {
@@ -272,15 +266,10 @@ impl ServerCertVerifier for NodeServer {
 }
 
 /// Verifies that a client is the expected kind of holder of this cluster.
+#[derive(Debug)]
 struct HolderClient {
     web_pki: Arc<dyn ClientCertVerifier>,
     uri: String,
-}
-
-impl fmt::Debug for HolderClient {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "HolderClient({})", self.uri)
-    }
 }
 
 impl ClientCertVerifier for HolderClient {

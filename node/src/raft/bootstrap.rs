@@ -46,12 +46,7 @@ pub struct Bootstrap {
 
 struct Inner {
     options: BootstrapOptions,
-    raft: Raft,
-    peers: Peers,
-    proposer: Proposer,
-    state: StateReader,
-    identity: IdentityFile,
-    was_used: bool,
+    parts: BootstrapParts,
     /// Two calls at once must not both ask and initialise.
     one_at_a_time: Mutex<()>,
 }
@@ -86,23 +81,10 @@ pub struct BootstrapParts {
 impl Bootstrap {
     /// Bootstrap over the parts of a node.
     pub fn new(options: BootstrapOptions, parts: BootstrapParts) -> Self {
-        let BootstrapParts {
-            raft,
-            peers,
-            proposer,
-            state,
-            identity,
-            was_used,
-        } = parts;
         Self {
             inner: Arc::new(Inner {
                 options,
-                raft,
-                peers,
-                proposer,
-                state,
-                identity,
-                was_used,
+                parts,
                 one_at_a_time: Mutex::new(()),
             }),
         }
@@ -110,7 +92,7 @@ impl Bootstrap {
 
     /// Writes the cluster id beside the node id as soon as the state has one, so that the volume never serves another.
     pub async fn remember_cluster(self, stop: CancellationToken) {
-        let Inner { state, identity, .. } = &*self.inner;
+        let BootstrapParts { state, identity, .. } = &self.inner.parts;
         let mut applied = state.watch_applied();
         loop {
             if let Some(cluster) = state.cluster() {
@@ -132,7 +114,7 @@ impl Bootstrap {
     /// Bootstraps the cluster, or answers what came of it when it exists.
     pub async fn initialise(&self, body: Initialise, origin: Origin) -> Result<Answered, Problem> {
         let _turn = self.inner.one_at_a_time.lock().await;
-        let known = self.inner.state.cluster();
+        let known = self.inner.parts.state.cluster();
         self.check_cluster(&body, known.as_deref())?;
         // The cluster's record ends bootstrap, not Raft's first entry: what this body says enters with the record.
         if known.is_none() {
@@ -166,21 +148,13 @@ impl Bootstrap {
     }
 
     async fn check_token(&self, given: &str) -> Result<(), Problem> {
-        let own = self.token_digest().await?.ok_or_else(|| {
-            Problem::new(
-                ProblemType::Forbidden,
-                "this node was started without a bootstrap token",
-            )
-            .field("token")
-        })?;
+        let forbidden = |detail: &str| Problem::new(ProblemType::Forbidden, detail).field("token");
+        let own = self.token_digest().await?;
+        let own = own.ok_or_else(|| forbidden("this node was started without a bootstrap token"))?;
         if bool::from(own.ct_eq(&sha256(given.trim().as_bytes()))) {
             return Ok(());
         }
-        Err(Problem::new(
-            ProblemType::Forbidden,
-            "the token is not the one this node was started with",
-        )
-        .field("token"))
+        Err(forbidden("the token is not the one this node was started with"))
     }
 
     /// Digest of the token file, read each time: the operator may write it after the pod has started.
@@ -217,7 +191,7 @@ impl Bootstrap {
 
     /// An earlier call began Raft and wrote no record: only the same members can go on.
     fn check_membership(&self, members: &[String]) -> Result<(), Problem> {
-        let metrics = self.inner.raft.server_metrics();
+        let metrics = self.inner.parts.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let nodes = metrics.membership_config.membership().nodes();
         let begun: BTreeSet<&String> = nodes.map(|(_, member)| &member.address).collect();
@@ -233,13 +207,12 @@ impl Bootstrap {
     async fn ask_everybody(&self, body: &Initialise) -> Result<BTreeMap<NodeId, Member>, Problem> {
         let token_sha256 = Bytes::copy_from_slice(&sha256(body.token.trim().as_bytes()));
         let others = body.members.iter().skip(1);
-        let answers =
-            futures::future::join_all(others.map(|address| ask_who(&self.inner.peers, address, token_sha256.clone())))
-                .await;
+        let asked = others.map(|address| ask_who(&self.inner.parts.peers, address, token_sha256.clone()));
+        let answers = futures::future::join_all(asked).await;
         let own = Member {
             address: self.inner.options.advertised.clone(),
         };
-        let mut members = BTreeMap::from([(self.inner.identity.get().node_id, own)]);
+        let mut members = BTreeMap::from([(self.inner.parts.identity.get().node_id, own)]);
         for (address, answer) in body.members.iter().skip(1).zip(answers) {
             let id = agreed(address, answer)?;
             let member = Member {
@@ -258,7 +231,7 @@ impl Bootstrap {
             members = members.len(),
             "every member is empty and has the token; initialising Raft"
         );
-        match self.inner.raft.initialize(members).await {
+        match self.inner.parts.raft.initialize(members).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
             Err(error) => Err(internal(&error)),
         }
@@ -266,7 +239,7 @@ impl Bootstrap {
 
     /// Writes the cluster's record; the state machine answers a repeat of the same like the first.
     async fn propose(&self, body: Initialise, origin: Origin) -> Result<Answered, Problem> {
-        let leader = self.inner.raft.wait(Some(FIRST_LEADER_TIMEOUT));
+        let leader = self.inner.parts.raft.wait(Some(FIRST_LEADER_TIMEOUT));
         // Without a leader by then, proposing says so.
         let _ = leader
             .metrics(|metrics| metrics.current_leader.is_some(), "a first leader")
@@ -295,20 +268,18 @@ impl Bootstrap {
             identity,
             delegations,
         });
-        self.inner
-            .proposer
-            .propose(command, origin)
-            .await
-            .map_err(|error| propose_problem(&error))
+        let answered = self.inner.parts.proposer.propose(command, origin).await;
+        answered.map_err(|error| propose_problem(&error))
     }
 
     async fn is_initialised(&self) -> Result<bool, Problem> {
-        self.inner.raft.is_initialized().await.map_err(|error| internal(&error))
+        let answer = self.inner.parts.raft.is_initialized().await;
+        answer.map_err(|error| internal(&error))
     }
 
     /// Index up to which `id` is known to have had the log, by the last comparison or since this node led.
     fn kept_by(&self, id: NodeId) -> u64 {
-        let Inner { state, peers, .. } = &*self.inner;
+        let BootstrapParts { state, peers, .. } = &self.inner.parts;
         state.kept_by(id).max(peers.kept_by(id))
     }
 }
@@ -321,10 +292,10 @@ impl super::service::bootstrap_server::Bootstrap for Bootstrap {
         let own = self.token_digest().await.map_err(unavailable)?;
         let same_token = own.is_some_and(|own| bool::from(own.as_slice().ct_eq(&request.token_sha256)));
         // Raft answers nothing before it runs, and nodes that start together ask each other before.
-        let is_used = self.inner.was_used || self.is_initialised().await.map_err(unavailable)?;
-        let metrics = self.inner.raft.metrics().borrow_watched().clone();
+        let is_used = self.inner.parts.was_used || self.is_initialised().await.map_err(unavailable)?;
+        let metrics = self.inner.parts.raft.metrics().borrow_watched().clone();
         let response = HelloResponse {
-            node_id: self.inner.identity.get().node_id,
+            node_id: self.inner.parts.identity.get().node_id,
             empty: !is_used,
             same_token,
             matched_index: matched_index(&metrics, request.node_id).unwrap_or(0),

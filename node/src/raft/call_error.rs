@@ -1,20 +1,21 @@
 //! Why a call to a peer failed, and what openraft makes of it.
 
-use std::fmt;
-
 use confman_store::{CodecError, TypeConfig};
 use openraft::AnyError;
 use openraft::errors::{NetworkError, RPCError, StreamingError, Unreachable};
 use tonic::{Code, Status};
 
 /// Why a call to a peer failed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// There is no connection: nothing was sent.
+    #[error("no connection: {0}")]
     NotConnected(String),
     /// The peer is another node, of another cluster, speaks another protocol, or has no room: it has done nothing.
+    #[error("refused: {0}")]
     Refused(String),
     /// Anything else; the peer may have acted.
+    #[error("{0}")]
     Broken(String),
 }
 
@@ -28,18 +29,6 @@ impl CallError {
         }
     }
 }
-
-impl fmt::Display for CallError {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotConnected(text) => write!(formatter, "no connection: {text}"),
-            Self::Refused(text) => write!(formatter, "refused: {text}"),
-            Self::Broken(text) => formatter.write_str(text),
-        }
-    }
-}
-
-impl std::error::Error for CallError {}
 
 impl From<Status> for CallError {
     fn from(status: Status) -> Self {

@@ -13,15 +13,9 @@ mod tls;
 mod webhooks;
 mod writes;
 
-use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_api::problem::ProblemType;
-use confman_core::audit::AuditAction;
-use confman_core::ids::Timestamp;
-use confman_core::webhook::DeliveryResult;
-use confman_replication::write::{Answered, ProposeError};
 use confman_store::{StateMachine, StateReader, StoreStats, TypeConfig};
 use prometheus_client::registry::Registry;
 
@@ -100,94 +94,9 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// Counts one request. `route` is a pattern of the route table.
-    pub fn request(&self, method: &'static str, route: &'static str, status: u16, took: Duration) {
-        self.inner.http.request(method, route, status, took);
-    }
-
-    /// Counts one answer that is no success.
-    pub fn problem(&self, kind: ProblemType) {
-        self.inner.http.problem(kind);
-    }
-
-    /// Counts one command of a caller of this node; gives the word for what came of it.
-    pub fn proposed(
-        &self,
-        command: &'static str,
-        result: &Result<Answered, ProposeError>,
-        took: Duration,
-    ) -> &'static str {
-        self.inner.writes.proposed(command, result, took)
-    }
-
-    /// A forwarded write was answered.
-    pub(crate) fn forwarded(&self, took: Duration) {
-        self.inner.writes.forwarded(took);
-    }
-
-    /// An entry that this leader offered was committed.
-    pub(crate) fn committed(&self, took: Duration) {
-        self.inner.writes.committed(took);
-    }
-
-    /// The rules have decided on a committed command.
-    pub(crate) fn applied(&self, command: &'static str, took: Duration) {
-        self.inner.writes.applied(command, took);
-    }
-
-    /// A batch of commands was written.
-    pub(crate) fn applied_batch(&self, took: Duration) {
-        self.inner.writes.batch(took);
-    }
-
     /// Replicas were found to differ, without a majority for one of them.
     pub(crate) fn replicas_disputed(&self) {
         self.inner.raft.disputed_comparisons.inc();
-    }
-
-    /// An audit event was made.
-    pub(crate) fn audited(&self, action: AuditAction) {
-        self.inner.writes.audited(action);
-    }
-
-    /// Counts one attempt to deliver a webhook.
-    pub fn webhook_attempt(&self, result: DeliveryResult) {
-        self.inner.webhooks.attempt(result);
-    }
-
-    /// Sets how many deliveries wait, and how many targets fail.
-    pub fn webhook_outbox(&self, pending: u64, failing: usize) {
-        self.inner.webhooks.outbox(pending, failing);
-    }
-
-    /// Sets how many live values are older than their schemas allow.
-    pub fn rotation_due(&self, keys: usize) {
-        self.inner.webhooks.rotation_due(keys);
-    }
-
-    /// Whether there is a place for backups.
-    pub(crate) fn backup_configured(&self, there_is_a_place: bool) {
-        self.inner.backup.configured(there_is_a_place);
-    }
-
-    /// A backup is complete, or was found to be.
-    pub(crate) fn backup_taken(&self, at: Timestamp, bytes: u64) {
-        self.inner.backup.taken(at, bytes);
-    }
-
-    /// A backup was not taken.
-    pub(crate) fn backup_failed(&self) {
-        self.inner.backup.failed();
-    }
-
-    /// The certificate that is shown at `port` is valid for so long.
-    pub(crate) fn certificate(&self, port: &'static str, validity: &Range<Timestamp>) {
-        self.inner.tls.certificate(port, validity);
-    }
-
-    /// Somebody was not let in at `port`.
-    pub(crate) fn tls_refused(&self, port: &'static str, reason: &'static str) {
-        self.inner.tls.refused(port, reason);
     }
 
     /// Every metric, for the docs.

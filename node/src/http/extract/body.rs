@@ -82,10 +82,7 @@ fn validated<T: Validate<Context = ()>>(body: T) -> Result<T, Problem> {
 
 /// Reads a JSON body of a `confman-core` type, which the state machine validates.
 pub async fn read_json<T: DeserializeOwned>(call: &Call, body: Body) -> Result<T, Problem> {
-    let kind = media_type(call.headers());
-    if kind.as_deref() != Some("application/json") {
-        return Err(unsupported("application/json"));
-    }
+    expect_json(call.headers())?;
     parse_json(&read(call, body).await?)
 }
 

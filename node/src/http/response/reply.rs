@@ -153,6 +153,13 @@ pub fn problem(problem: &Problem) -> Response<Body> {
     response
 }
 
+/// [`json`], with the headers that say how fresh the read was.
+pub(crate) fn json_as_of(seen: Seen, value: &impl Serialize) -> Result<Response<Body>, Problem> {
+    let mut response = json(value)?;
+    mark_seen(&mut response, seen);
+    Ok(response)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

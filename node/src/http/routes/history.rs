@@ -60,9 +60,7 @@ async fn list(app: &App, call: &Call, key: KeyTarget, seen: Seen) -> Result<Resp
         ..VersionView::of(version, values)
     };
     let items = page.items.into_iter().map(shown).collect();
-    let mut response = reply::json(&Page::new(items, limit, next_cursor))?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(seen, &Page::new(items, limit, next_cursor))
 }
 
 fn versions(
@@ -112,15 +110,16 @@ async fn compare(app: &App, call: &Call, key: KeyTarget, seen: Seen) -> Result<R
     let number_of = |side: &Side| side.as_ref().map_or(0, |version| version.number);
     let (from, to) = (number_of(&before), number_of(&after));
     let diff = crate::http::off_thread(move || difference(before.as_ref(), after.as_ref())).await?;
-    let mut response = reply::json(&VersionDiffView {
-        namespace: key.namespace,
-        key: key.key,
-        from,
-        to,
-        diff,
-    })?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(
+        seen,
+        &VersionDiffView {
+            namespace: key.namespace,
+            key: key.key,
+            from,
+            to,
+            diff,
+        },
+    )
 }
 
 /// What changed from one version to another. Of sensitive ones only whether something did.

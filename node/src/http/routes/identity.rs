@@ -20,9 +20,7 @@ use crate::http::response::reply;
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let seen = write::fresh(app, call, (Action::Govern, &NamespacePath::root())).await?;
     let cluster = app.reader.state().cluster().ok_or_else(not_found)?;
-    let mut response = reply::json(&cluster.identity)?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(seen, &cluster.identity)
 }
 
 /// 200 if it was in force already, 202 with the request that others decide.

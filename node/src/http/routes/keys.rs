@@ -113,9 +113,7 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         .iter()
         .map(|record| ApiKeyView::of(record, app.authenticator.last_used(&record.name)));
     let next = page.next.map(|last| cursor::encode(call, &last));
-    let mut response = reply::json(&Page::new(items.collect(), limit, next))?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(seen, &Page::new(items.collect(), limit, next))
 }
 
 /// Ends a key at once.

@@ -58,9 +58,7 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         .filter_map(|path| namespaces.get(path))
         .map(|namespace| NamespaceView::of(namespace))
         .collect();
-    let mut response = reply::json(&confman_api::listing::Page::new(items, limit, next))?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(seen, &confman_api::listing::Page::new(items, limit, next))
 }
 
 /// One namespace, or a part of it.

@@ -35,9 +35,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let request = state.request(&id).map_err(|error| storage_problem(&error))?;
     let request = request.filter(|request| may_read(&state.namespaces(), request));
     let request = request.ok_or_else(not_found)?;
-    let mut response = reply::json(&reviewed(app, request).await?)?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(seen, &reviewed(app, request).await?)
 }
 
 /// A request with what reviewers need to know of it, for whoever may see that.

@@ -22,9 +22,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let seen = write::fresh(app, call, (Action::Govern, &NamespacePath::root())).await?;
     let keys = app.reader.state().read(|view| view.stamp_keys());
     let keys = keys.map_err(|error| storage_problem(&error))?;
-    let mut response = reply::json(&StampKeysView { items: keys })?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(seen, &StampKeysView { items: keys })
 }
 
 /// 200 if the very key is there already, 202 with the request that another admin decides.

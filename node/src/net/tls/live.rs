@@ -55,23 +55,16 @@ impl NodeCertificate {
 
     /// Takes up what changes, until `stop`. What cannot be used is logged, and the last certificate stays in use.
     pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
-        let Self {
-            folder,
-            cluster_id,
-            seen,
-            peer_client,
-            peer_server,
-            internal_server,
-        } = self;
         let take_up = move |material: &Material| {
-            let tls = NodeTls::new(material, &cluster_id)?;
+            let tls = NodeTls::new(material, &self.cluster_id)?;
             let (client, peer, internal) = (tls.peer_client()?, tls.peer_server()?, tls.internal_server()?);
-            peer_client.store(client);
-            peer_server.store(peer);
-            internal_server.store(internal);
+            self.peer_client.store(client);
+            self.peer_server.store(peer);
+            self.internal_server.store(internal);
             Ok(())
         };
-        follow(move || Material::read(&folder), seen, take_up, (metrics, "peer"), stop).await;
+        let read = move || Material::read(&self.folder);
+        follow(read, self.seen, take_up, (metrics, "peer"), stop).await;
     }
 }
 
@@ -102,18 +95,12 @@ impl PublicCertificate {
 
     /// Takes up what changes, until `stop`.
     pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
-        let Self {
-            folder,
-            people,
-            seen,
-            server,
-        } = self;
         let take_up = move |material: &Material| {
-            server.store(public_server(material, Arc::clone(&people))?);
+            self.server.store(public_server(material, Arc::clone(&self.people))?);
             Ok(())
         };
-        let read = move || Material::read_pair(&folder, "tls");
-        follow(read, seen, take_up, (metrics, "http"), stop).await;
+        let read = move || Material::read_pair(&self.folder, "tls");
+        follow(read, self.seen, take_up, (metrics, "http"), stop).await;
     }
 }
 

@@ -152,11 +152,7 @@ async fn write(
                 return;
             }
         }
-        let more = tokio::select! {
-            count = queue.recv_many(jobs, BATCH) => count > 0,
-            () = broken.cancelled() => false,
-        };
-        if !more {
+        if !receive(queue, jobs, broken).await {
             return;
         }
     }

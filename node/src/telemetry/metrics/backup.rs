@@ -27,17 +27,23 @@ impl BackupMetrics {
             failures: register.counter("backup_failures", "Backups that could not be taken since the start."),
         }
     }
+}
 
-    pub(super) fn configured(&self, there_is_a_place: bool) {
-        set(&self.configured, u64::from(there_is_a_place));
+impl super::Metrics {
+    /// Whether there is a place for backups.
+    pub(crate) fn backup_configured(&self, there_is_a_place: bool) {
+        set(&self.inner.backup.configured, u64::from(there_is_a_place));
     }
 
-    pub(super) fn taken(&self, at: Timestamp, bytes: u64) {
-        set(&self.last_at, u64::try_from(at.as_millis() / 1000).unwrap_or(0));
-        set(&self.last_bytes, bytes);
+    /// A backup is complete, or was found to be.
+    pub(crate) fn backup_taken(&self, at: Timestamp, bytes: u64) {
+        let seconds = u64::try_from(at.as_millis() / 1000).unwrap_or(0);
+        set(&self.inner.backup.last_at, seconds);
+        set(&self.inner.backup.last_bytes, bytes);
     }
 
-    pub(super) fn failed(&self) {
-        self.failures.inc();
+    /// A backup was not taken.
+    pub(crate) fn backup_failed(&self) {
+        self.inner.backup.failures.inc();
     }
 }

@@ -45,15 +45,6 @@ impl HttpMetrics {
         }
     }
 
-    pub(super) fn request(&self, method: &'static str, route: &'static str, status: u16, took: Duration) {
-        self.requests.count([method, route, class(status)]);
-        self.duration.observe([method, route], took);
-    }
-
-    pub(super) fn problem(&self, kind: ProblemType) {
-        self.problems.count([kind.name()]);
-    }
-
     pub(super) fn sample(&self, sample: &Sample<'_>) {
         let ports = [
             ("public", sample.public_requests),
@@ -64,6 +55,19 @@ impl HttpMetrics {
             self.limit.set([port], limits::REQUESTS.value as u64);
         }
         set(&self.watchers, sample.watchers as u64);
+    }
+}
+
+impl super::Metrics {
+    /// Counts one request. `route` is a pattern of the route table.
+    pub fn request(&self, method: &'static str, route: &'static str, status: u16, took: Duration) {
+        self.inner.http.requests.count([method, route, class(status)]);
+        self.inner.http.duration.observe([method, route], took);
+    }
+
+    /// Counts one answer that is no success.
+    pub fn problem(&self, kind: ProblemType) {
+        self.inner.http.problems.count([kind.name()]);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use confman_replication::progress::heard_ago;
 use confman_store::TypeConfig;
 use confman_store::types::LogId;
 use openraft::async_runtime::WatchReceiver as _;
@@ -125,13 +126,7 @@ fn voters_heard(metrics: &Snapshot<TypeConfig>) -> usize {
     if !metrics.state.is_leader() {
         return 0;
     }
-    let heard = |id: &u64| {
-        let acknowledged = metrics
-            .heartbeat
-            .as_ref()
-            .and_then(|heartbeat| heartbeat.get(id)?.as_ref());
-        *id == metrics.id || acknowledged.is_some_and(|at| at.elapsed() <= HEARD_WITHIN)
-    };
+    let heard = |id: &u64| *id == metrics.id || heard_ago(metrics, *id).is_some_and(|ago| ago <= HEARD_WITHIN);
     metrics.membership_config.voter_ids().filter(heard).count()
 }
 

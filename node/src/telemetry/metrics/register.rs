@@ -224,14 +224,9 @@ impl Register {
 /// Never: writing to a string does not fail.
 pub(crate) fn markdown(rows: &[Row]) -> String {
     let mut text = String::from("| Metric | Kind | Labels | What it says |\n|---|---|---|---|\n");
-    for Row {
-        name,
-        kind,
-        labels,
-        about,
-    } in rows
-    {
-        let labels: Vec<_> = labels.iter().map(|label| format!("`{label}`")).collect();
+    for row in rows {
+        let (name, kind, about) = (&row.name, row.kind, row.about);
+        let labels: Vec<_> = row.labels.iter().map(|label| format!("`{label}`")).collect();
         let written = writeln!(text, "| `{name}` | {kind} | {} | {about} |", labels.join(", "));
         written.expect("writing to a string does not fail");
     }

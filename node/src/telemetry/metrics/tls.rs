@@ -41,14 +41,18 @@ impl TlsMetrics {
             refused,
         }
     }
+}
 
-    pub(super) fn certificate(&self, port: &'static str, validity: &Range<Timestamp>) {
+impl super::Metrics {
+    /// The certificate that is shown at `port` is valid for so long.
+    pub(crate) fn certificate(&self, port: &'static str, validity: &Range<Timestamp>) {
         let seconds = |at: Timestamp| u64::try_from(at.as_millis() / 1000).unwrap_or(0);
-        self.starts_at.set([port], seconds(validity.start));
-        self.ends_at.set([port], seconds(validity.end));
+        self.inner.tls.starts_at.set([port], seconds(validity.start));
+        self.inner.tls.ends_at.set([port], seconds(validity.end));
     }
 
-    pub(super) fn refused(&self, port: &'static str, reason: &'static str) {
-        self.refused.count([port, reason]);
+    /// Somebody was not let in at `port`.
+    pub(crate) fn tls_refused(&self, port: &'static str, reason: &'static str) {
+        self.inner.tls.refused.count([port, reason]);
     }
 }

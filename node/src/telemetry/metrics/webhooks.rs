@@ -1,6 +1,6 @@
 //! What came of webhooks, what of them waits, and what is due for rotation.
 
-use confman_core::webhook::{DeliveryResult, FailureCause};
+use confman_core::webhook::DeliveryResult;
 
 use super::register::{Counters, Level, Register, set};
 
@@ -35,18 +35,23 @@ impl WebhookMetrics {
             ),
         }
     }
+}
 
-    pub(super) fn attempt(&self, result: DeliveryResult) {
-        self.attempts.count([attempt_result(result)]);
+impl super::Metrics {
+    /// Counts one attempt to deliver a webhook.
+    pub fn webhook_attempt(&self, result: DeliveryResult) {
+        self.inner.webhooks.attempts.count([attempt_result(result)]);
     }
 
-    pub(super) fn outbox(&self, pending: u64, failing: usize) {
-        set(&self.pending_deliveries, pending);
-        set(&self.failing_targets, failing as u64);
+    /// Sets how many deliveries wait, and how many targets fail.
+    pub fn webhook_outbox(&self, pending: u64, failing: usize) {
+        set(&self.inner.webhooks.pending_deliveries, pending);
+        set(&self.inner.webhooks.failing_targets, failing as u64);
     }
 
-    pub(super) fn rotation_due(&self, keys: usize) {
-        set(&self.rotation_due, keys as u64);
+    /// Sets how many live values are older than their schemas allow.
+    pub fn rotation_due(&self, keys: usize) {
+        set(&self.inner.webhooks.rotation_due, keys as u64);
     }
 }
 
@@ -56,15 +61,6 @@ fn attempt_result(result: DeliveryResult) -> &'static str {
         DeliveryResult::Refused { status: 300..=399, .. } => "refused-3xx",
         DeliveryResult::Refused { status: 400..=499, .. } => "refused-4xx",
         DeliveryResult::Refused { .. } => "refused-5xx",
-        DeliveryResult::Failed { cause } => match cause {
-            FailureCause::TargetRemoved => "target-removed",
-            FailureCause::SecretUnusable => "secret-unusable",
-            FailureCause::NameUnresolved => "name-unresolved",
-            FailureCause::AddressForbidden => "address-forbidden",
-            FailureCause::ConnectFailed => "connect-failed",
-            FailureCause::TlsFailed => "tls-failed",
-            FailureCause::TimedOut => "timed-out",
-            FailureCause::AnswerBroken => "answer-broken",
-        },
+        DeliveryResult::Failed { cause } => cause.into(),
     }
 }

@@ -83,7 +83,15 @@ impl WriteMetrics {
         }
     }
 
-    pub(super) fn proposed(
+    pub(super) fn sample(&self, in_flight: u64) {
+        set(&self.in_flight, in_flight);
+        set(&self.limit, limits::WRITES.value as u64);
+    }
+}
+
+impl super::Metrics {
+    /// Counts one command of a caller of this node; gives the word for what came of it.
+    pub fn proposed(
         &self,
         command: &'static str,
         result: &Result<Answered, ProposeError>,
@@ -96,82 +104,49 @@ impl WriteMetrics {
                 ..
             }) => {
                 let name = variant_name(rejection);
-                self.refusals.get_or_create(&[("rejection", name)]).inc();
+                self.inner.writes.refusals.get_or_create(&[("rejection", name)]).inc();
                 "refused"
             }
             Err(error) => {
-                self.faults.count([cause(error)]);
+                self.inner.writes.faults.count([cause(error)]);
                 "fault"
             }
         };
-        self.proposals.count([command, word]);
-        self.propose.observe([command], took);
+        self.inner.writes.proposals.count([command, word]);
+        self.inner.writes.propose.observe([command], took);
         word
     }
 
-    pub(super) fn forwarded(&self, took: Duration) {
-        self.forward.observe(took.as_secs_f64());
+    /// A forwarded write was answered.
+    pub(crate) fn forwarded(&self, took: Duration) {
+        self.inner.writes.forward.observe(took.as_secs_f64());
     }
 
-    pub(super) fn committed(&self, took: Duration) {
-        self.commit.observe(took.as_secs_f64());
+    /// An entry that this leader offered was committed.
+    pub(crate) fn committed(&self, took: Duration) {
+        self.inner.writes.commit.observe(took.as_secs_f64());
     }
 
-    pub(super) fn applied(&self, command: &'static str, took: Duration) {
-        self.apply.observe([command], took);
+    /// The rules have decided on a committed command.
+    pub(crate) fn applied(&self, command: &'static str, took: Duration) {
+        self.inner.writes.apply.observe([command], took);
     }
 
-    pub(super) fn batch(&self, took: Duration) {
-        self.batch.observe(took.as_secs_f64());
+    /// A batch of commands was written.
+    pub(crate) fn applied_batch(&self, took: Duration) {
+        self.inner.writes.batch.observe(took.as_secs_f64());
     }
 
-    pub(super) fn audited(&self, action: AuditAction) {
-        self.audit_events
-            .get_or_create(&[("action", variant_name(&action))])
-            .inc();
-    }
-
-    pub(super) fn sample(&self, in_flight: u64) {
-        set(&self.in_flight, in_flight);
-        set(&self.limit, limits::WRITES.value as u64);
+    /// An audit event was made.
+    pub(crate) fn audited(&self, action: AuditAction) {
+        let labels = [("action", variant_name(&action))];
+        self.inner.writes.audit_events.get_or_create(&labels).inc();
     }
 }
 
 /// Name of a command in metrics and logs.
 pub fn command_name(command: &Command) -> &'static str {
-    match command {
-        Command::InitialiseCluster(_) => "initialise-cluster",
-        Command::RegisterStampKey(_) => "register-stamp-key",
-        Command::DeclareNamespace(_) => "declare-namespace",
-        Command::ReleaseNamespace(_) => "release-namespace",
-        Command::SubmitRequest(_) => "submit-request",
-        Command::ApproveRequest(_) => "approve-request",
-        Command::RejectRequest(_) => "reject-request",
-        Command::WithdrawRequest(_) => "withdraw-request",
-        Command::PutEntry(_) => "put-entry",
-        Command::DeleteEntry(_) => "delete-entry",
-        Command::PutDraft(_) => "put-draft",
-        Command::DeleteDraft(_) => "delete-draft",
-        Command::OpenRequest(_) => "open-request",
-        Command::PublishApproved(_) => "publish-approved",
-        Command::RollBackEntry(_) => "roll-back-entry",
-        Command::PutNamespace(_) => "put-namespace",
-        Command::DeleteNamespace(_) => "delete-namespace",
-        Command::DescribeEntry(_) => "describe-entry",
-        Command::PutSchema(_) => "put-schema",
-        Command::SetIdentity(_) => "set-identity",
-        Command::GovernCluster(_) => "govern-cluster",
-        Command::AddStampKey(_) => "add-stamp-key",
-        Command::IssueApiKey(_) => "issue-api-key",
-        Command::RevokeApiKey(_) => "revoke-api-key",
-        Command::RecordDelivery(_) => "record-delivery",
-        Command::RecoverCluster(_) => "recover-cluster",
-        Command::CompareReplicas(_) => "compare-replicas",
-        Command::RaiseClusterVersion(_) => "raise-cluster-version",
-        #[cfg(feature = "next-version")]
-        Command::NextPutEntry(_) => "next-put-entry",
-        Command::NoteRotation(_) => "note-rotation",
-    }
+    command.into()
 }
 
 fn cause(error: &ProposeError) -> &'static str {

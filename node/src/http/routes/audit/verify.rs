@@ -56,9 +56,7 @@ pub async fn verify(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         walk = app.list(move |view| walk.on(view, &head)).await?;
         drop(place);
     }
-    let mut response = reply::json(&view(call, &head, &walk))?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(seen, &view(call, &head, &walk))
 }
 
 /// Walks all of the chain that `state` has; how many events that are.

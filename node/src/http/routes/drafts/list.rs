@@ -28,7 +28,8 @@ pub(super) async fn list(
         .await?;
     let next_cursor = page.next.map(|key| cursor::encode(call, key.as_str()));
     let items = page.items.into_iter().map(|draft| shown(app, draft));
-    let mut response = reply::json(&Page::new(items.collect::<Result<Vec<_>, _>>()?, limit, next_cursor))?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(
+        seen,
+        &Page::new(items.collect::<Result<Vec<_>, _>>()?, limit, next_cursor),
+    )
 }

@@ -59,9 +59,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let next_cursor = page
         .next
         .map(|(submitted, id)| cursor::encode(call, &format!("{submitted}.{id}")));
-    let mut response = reply::json(&Page::new(page.items, limit, next_cursor))?;
-    reply::mark_seen(&mut response, seen);
-    Ok(response)
+    reply::json_as_of(seen, &Page::new(page.items, limit, next_cursor))
 }
 
 impl Listing {
