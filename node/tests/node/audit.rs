@@ -4,37 +4,27 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use confman_core::access::Role;
-use confman_core::principal::Principal;
 use confman_node::cli::audit::{Anchor, Finding, Verified, verify};
 use confman_testing::alter::{edits, moves, rechained};
-use reqwest::Method;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call, get};
+use crate::http::{Answer, Call};
 use crate::process::PROGRAM;
-use crate::wait::eventually;
+use crate::status::running;
 use crate::workflow::{APPS, publish};
 
 /// `/apps`, which the reader and the stranger read, and `/hidden`, which only the reader does: an admin of `/`.
 async fn site() -> Cluster {
-    let cluster = Cluster::start(Settings::nodes(1));
+    let cluster = running(Settings::nodes(1)).await;
     let courier = cluster.courier(0);
-    let mut body = cluster.initialise();
-    body.root_admins.push(Principal::api_key("reader"));
-    eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await;
-    cluster.wait_ready(0).await;
     let apps: &[(Role, &str)] = &[
         (Role::Viewer, "key:stranger"),
         (Role::Editor, "user:ada"),
         (Role::Publisher, "user:bob"),
     ];
-    for (name, at, roles) in [(APPS, "/apps", apps), ("secret", "/hidden", &apps[1..])] {
-        let declared = courier
-            .declare_namespace(&cluster.stamper.declare(name, at, roles, None))
-            .await;
-        declared.expect("root may declare a namespace");
-    }
+    cluster.declare(APPS, "/apps", apps).await;
+    cluster.declare("secret", "/hidden", &apps[1..]).await;
     publish(&cluster, &courier, "request-1", "colour", "\"blue\"").await;
     let secret = cluster
         .stamper
@@ -44,16 +34,13 @@ async fn site() -> Cluster {
     cluster
 }
 
-async fn audit(cluster: &Cluster, rest: &str, key: &str) -> Answer {
-    let url = format!("http://{}/api/v1/audit{rest}", cluster.http_address(0));
-    get(&url, Some(key)).await.expect("an answer")
+fn audit(cluster: &Cluster, rest: &str, key: &str) -> Call {
+    cluster.api(0).with_key(key).get(&format!("/audit{rest}"))
 }
 
 async fn export(cluster: &Cluster, rest: &str, key: &str) -> Vec<String> {
-    let url = format!("http://{}/api/v1/audit{rest}", cluster.http_address(0));
-    let call = Call::new(Method::GET, url, Some(key)).header("accept", "application/jsonl");
-    let answer = call.send().await.expect("an answer");
-    assert_eq!(answer.status, 200, "{}", answer.text);
+    let answer = audit(cluster, rest, key).header("accept", "application/jsonl").await;
+    answer.assert_status(200);
     assert_eq!(answer.header("content-type"), "application/x-ndjson");
     answer.text.lines().map(str::to_owned).collect()
 }
@@ -64,7 +51,7 @@ fn verified(lines: &[String]) -> Result<Verified, Finding> {
 }
 
 fn actions(answer: &Answer) -> Vec<String> {
-    assert_eq!(answer.status, 200, "{}", answer.text);
+    answer.assert_status(200);
     let items = answer.json()["items"].as_array().expect("items").clone();
     let action = |event: &Value| event["action"].as_str().expect("an action").to_owned();
     items.iter().map(action).collect()
@@ -187,21 +174,15 @@ async fn the_trail_is_filtered_by_actor_key_action_request_and_time() {
         actions(&from).contains(&"config.published".to_owned()),
         "from is included"
     );
-    let to = audit(&cluster, &format!("?to={at}"), key).await.json();
-    let ids: Vec<&Value> = to["items"]
-        .as_array()
-        .expect("items")
-        .iter()
-        .map(|event| &event["id"])
-        .collect();
-    assert!(!ids.contains(&&last["id"]), "to is not");
+    let to = audit(&cluster, &format!("?to={at}"), key).await;
+    assert!(!to.of_items("id").contains(&last["id"]), "to is not");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn admins_of_the_root_have_the_chain_walked_on_a_node() {
     let cluster = site().await;
     let answer = audit(&cluster, ":verify?consistency=linearizable", &cluster.reader_key).await;
-    assert_eq!(answer.status, 200, "{}", answer.text);
+    answer.assert_status(200);
     let found = answer.json();
     let lines = export(&cluster, "", &cluster.reader_key).await;
     let whole = verified(&lines).expect("the export verifies");
@@ -213,9 +194,9 @@ async fn admins_of_the_root_have_the_chain_walked_on_a_node() {
     );
     assert_eq!(found["head"]["hash"], whole.hash.to_string());
     let refused = audit(&cluster, ":verify", &cluster.stranger_key).await;
-    assert_eq!(refused.status, 404, "{}", refused.text);
+    refused.assert_status(404);
     let forged = audit(&cluster, ":verify?cursor=AAAA", &cluster.reader_key).await;
-    assert_eq!(forged.problem().field.as_deref(), Some("cursor"));
+    forged.assert_field("cursor");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,10 +1,9 @@
 //! What is wrong is refused with a problem that names the field and the limit, and changes nothing.
 
-use confman_core::access::Role;
 use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Call, raw};
+use crate::http::raw;
 use crate::workflow::APPS;
 
 /// Method, path, what type of problem, which field.
@@ -73,24 +72,11 @@ const WRITES: &[(&str, &str, &str, &str)] = &[
 ];
 
 async fn site() -> Cluster {
-    let cluster = Cluster::running(Settings::nodes(1).direct_writes()).await;
-    let body = cluster
-        .stamper
-        .declare(APPS, "/apps", &[(Role::Publisher, "key:reader")], None);
-    cluster
-        .courier(0)
-        .declare_namespace(&body)
-        .await
-        .expect("root may declare a namespace");
-    cluster
+    crate::catch_up::cluster(Settings::nodes(1)).await
 }
 
 pub(crate) async fn events(cluster: &Cluster) -> usize {
-    let url = format!("http://{}/api/v1/audit/apps", cluster.http_address(0));
-    let audit = crate::http::get(&url, Some(&cluster.reader_key))
-        .await
-        .expect("an answer");
-    audit.json()["items"].as_array().expect("items").len()
+    cluster.api(0).get("/audit/apps").await.of_items("id").len()
 }
 
 /// Sends a request line as it is: clients like to tidy paths up.
@@ -166,11 +152,7 @@ async fn unknown_routes_and_wrong_methods_are_problems_too() {
         assert!(problem["type"].is_string(), "{path}: {status}");
     }
     for method in [Method::POST, Method::OPTIONS, Method::TRACE] {
-        let url = format!("http://{}/api/v1/config/apps/colour", cluster.http_address(0));
-        let answer = Call::new(method.clone(), url, Some(&cluster.reader_key))
-            .send()
-            .await
-            .expect("an answer");
+        let answer = cluster.api(0).call(method.clone(), "/config/apps/colour").await;
         assert_eq!(answer.status, 405, "{method}");
         assert!(answer.header("allow").contains("GET"), "{method}");
     }
@@ -180,10 +162,9 @@ async fn unknown_routes_and_wrong_methods_are_problems_too() {
 async fn a_wrong_write_changes_nothing() {
     let cluster = site().await;
     let before = events(&cluster).await;
-    let url = format!("http://{}/api/v1/config/apps/colour", cluster.http_address(0));
-    let put = || Call::new(Method::PUT, url.clone(), Some(cluster.reader_key.as_str()));
+    let put = || cluster.api(0).call(Method::PUT, "/config/apps/colour");
     for (media_type, body, kind, field) in WRITES {
-        let problem = put().body(media_type, *body).send().await.expect("an answer").problem();
+        let problem = put().body(media_type, *body).await.problem();
         let (uri, shown) = (
             format!("https://confman.io/problems/{kind}"),
             format!("{body}: {problem:?}"),
@@ -194,41 +175,17 @@ async fn a_wrong_write_changes_nothing() {
             "{shown}"
         );
     }
-    let deep = put()
-        .body("application/json", "[".repeat(65) + &"]".repeat(65))
-        .send()
-        .await;
-    assert_eq!(deep.expect("an answer").problem().limit.as_deref(), Some("64 levels"));
-    let bytes = put()
-        .body("text/plain", vec![0xff, 0xfe])
-        .send()
-        .await
-        .expect("an answer");
+    let deep = put().body("application/json", "[".repeat(65) + &"]".repeat(65)).await;
+    assert_eq!(deep.problem().limit.as_deref(), Some("64 levels"));
+    let bytes = put().body("text/plain", vec![0xff, 0xfe]).await;
     assert_eq!(bytes.problem().status, 400, "text is UTF-8");
-    let large = put()
-        .body("text/plain", vec![b'x'; 1_048_577])
-        .send()
-        .await
-        .expect("an answer")
-        .problem();
+    let large = put().body("text/plain", vec![b'x'; 1_048_577]).await.problem();
     assert_eq!((large.status, large.limit.as_deref()), (413, Some("1048576 bytes")));
-    let huge = put()
-        .body("text/plain", vec![b'x'; 3_000_000])
-        .send()
-        .await
-        .expect("an answer")
-        .problem();
+    let huge = put().body("text/plain", vec![b'x'; 3_000_000]).await.problem();
     assert_eq!((huge.status, huge.field.as_deref()), (413, Some("body")));
-    let no_digest = put()
-        .header("if-match", "blue")
-        .body("text/plain", "x")
-        .send()
-        .await
-        .expect("an answer");
-    assert_eq!(no_digest.problem().field.as_deref(), Some("If-Match"));
-    let namespace = format!("http://{}/api/v1/config/apps", cluster.http_address(0));
-    let call = Call::new(Method::PUT, namespace, Some(&cluster.reader_key)).body("text/plain", "x");
-    let status = call.send().await.expect("an answer").status;
+    let no_digest = put().header("if-match", "blue").body("text/plain", "x").await;
+    no_digest.assert_field("If-Match");
+    let status = cluster.api(0).put_text("/config/apps", "x").await.status;
     assert!((400..500).contains(&status), "a namespace is no key: {status}");
     assert_eq!(events(&cluster).await, before, "nothing was written");
 }

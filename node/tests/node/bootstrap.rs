@@ -1,6 +1,7 @@
 //! A cluster comes into being exactly once.
 
-use confman_api::client::ClientError;
+use confman_api::client::{ClientError, CourierClient};
+use confman_api::internal::Initialise;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::ids::ClusterId;
 use confman_core::outcome::{Outcome, Rejection};
@@ -17,6 +18,12 @@ fn problem(error: ClientError) -> Problem {
     }
 }
 
+/// Asserts that bootstrapping with `body` is refused with a problem of this kind that names `field`.
+async fn assert_refused(courier: &CourierClient, body: &Initialise, kind: ProblemType, field: &str) {
+    let refused = problem(courier.initialise(body).await.expect_err("it is refused"));
+    assert_eq!((refused.kind(), refused.field.as_deref()), (Some(kind), Some(field)));
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn bootstrap_waits_for_everybody_and_happens_once() {
     let mut cluster = Cluster::prepare(Settings::nodes(3));
@@ -28,21 +35,11 @@ async fn bootstrap_waits_for_everybody_and_happens_once() {
     })
     .await;
     assert_eq!((status.cluster_id, status.members.len()), (None, 0));
-    let ready = crate::http::get(&format!("http://{}/health/ready", cluster.http_address(0)), None).await;
-    assert_eq!(ready.expect("an answer").status, 503);
+    cluster.health(0, "/ready").await.assert_status(503);
 
     let mut wrong_token = cluster.initialise();
     wrong_token.token = "guessed".to_owned();
-    let refused = problem(
-        courier
-            .initialise(&wrong_token)
-            .await
-            .expect_err("a wrong token is refused"),
-    );
-    assert_eq!(
-        (refused.kind(), refused.field.as_deref()),
-        (Some(ProblemType::Forbidden), Some("token"))
-    );
+    assert_refused(&courier, &wrong_token, ProblemType::Forbidden, "token").await;
 
     // The members are asked in order, so that the one before the missing one must answer.
     let other = cluster.courier(1);
@@ -59,7 +56,7 @@ async fn bootstrap_waits_for_everybody_and_happens_once() {
     );
 
     cluster.start_node(2);
-    let first = cluster.bootstrap().await;
+    let first = cluster.bootstrap(&body).await;
     let expected = Outcome::ClusterInitialised {
         cluster_id: cluster.id.clone(),
     };
@@ -105,19 +102,11 @@ async fn a_bootstrap_whose_record_was_refused_still_needs_the_token_and_the_same
 
     let mut wrong_token = cluster.initialise();
     wrong_token.token = "guessed".to_owned();
-    let refused = problem(courier.initialise(&wrong_token).await.expect_err("a wrong token"));
-    assert_eq!(
-        (refused.kind(), refused.field.as_deref()),
-        (Some(ProblemType::Forbidden), Some("token"))
-    );
+    assert_refused(&courier, &wrong_token, ProblemType::Forbidden, "token").await;
     let mut others = cluster.initialise();
     others.members.push("127.0.0.1:1".to_owned());
-    let refused = problem(courier.initialise(&others).await.expect_err("other members"));
-    assert_eq!(
-        (refused.kind(), refused.field.as_deref()),
-        (Some(ProblemType::Conflict), Some("members"))
-    );
-    cluster.bootstrap().await;
+    assert_refused(&courier, &others, ProblemType::Conflict, "members").await;
+    cluster.bootstrap(&cluster.initialise()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -125,8 +114,7 @@ async fn an_empty_volume_under_a_known_address_stays_out() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     let follower = cluster.follower().await;
     let old_id = cluster.status(follower).await.expect("the status is served").node_id;
-    cluster.kill(follower);
-    std::fs::remove_dir_all(cluster.data_folder(follower)).expect("the volume can be lost");
+    cluster.lose_volume(follower);
     cluster.start_node(follower);
     let courier = cluster.courier(follower);
     let fresh = eventually("the node answers", async || courier.status().await).await;
@@ -134,13 +122,8 @@ async fn an_empty_volume_under_a_known_address_stays_out() {
 
     // The others go on writing, and dial the address; the newcomer must not take the old one's place.
     crate::workflow::declare_apps(&cluster).await;
-    let log = cluster.path(&format!("log-{}", cluster.leader().await));
-    eventually("the leader was turned away", async || {
-        let text = std::fs::read_to_string(&log).expect("the log is there");
-        let refusal = format!("node id \\\"{old_id}\\\" is not");
-        text.contains(&refusal).then_some(()).ok_or("not yet")
-    })
-    .await;
+    let refusal = format!("node id \\\"{old_id}\\\" is not");
+    cluster.wait_logged(cluster.leader().await, &refusal).await;
     let status = courier.status().await.expect("the status is served");
     assert_eq!((status.cluster_id, status.last_log_index), (None, 0));
 
@@ -149,11 +132,7 @@ async fn an_empty_volume_under_a_known_address_stays_out() {
     let own = cluster.peer_address(follower);
     body.members.retain(|address| *address != own);
     body.members.insert(0, own);
-    let refused = problem(courier.initialise(&body).await.expect_err("the others are not empty"));
-    assert_eq!(
-        (refused.kind(), refused.field.as_deref()),
-        (Some(ProblemType::Conflict), Some("members"))
-    );
+    assert_refused(&courier, &body, ProblemType::Conflict, "members").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -166,6 +145,6 @@ async fn a_volume_of_another_cluster_is_refused_at_start() {
     other.start_node(0);
     let status = other.process(0).end().await;
     assert_eq!(status.code(), Some(1));
-    let log = std::fs::read_to_string(other.path("log-0")).expect("the log is there");
+    let log = other.log(0);
     assert!(log.contains(cluster.id.as_str()), "the log names the cluster: {log}");
 }

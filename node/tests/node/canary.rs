@@ -4,11 +4,10 @@ use std::path::Path;
 
 use base64::Engine as _;
 use confman_core::access::Role;
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call, get};
+use crate::metrics::scrape;
 use crate::recovery::{back_up, confman_node, folder_url, new_cluster, start, text};
 use crate::status::running;
 use crate::streams::Request;
@@ -26,12 +25,8 @@ async fn site() -> Cluster {
     let mut cluster = Cluster::prepare(Settings::nodes(1).direct_writes().early_snapshots());
     seal_with(&cluster, "first", 7);
     cluster.start_node(0);
-    cluster.bootstrap().await;
-    cluster.wait_ready(0).await;
-    let roles = [(Role::Admin, "key:reader")];
-    let body = cluster.stamper.declare(APPS, "/apps", &roles, None);
-    let declared = cluster.courier(0).declare_namespace(&body).await;
-    declared.expect("root may declare a namespace");
+    let cluster = cluster.ready(|_| {}).await;
+    cluster.declare(APPS, "/apps", &[(Role::Admin, "key:reader")]).await;
     cluster
 }
 
@@ -39,17 +34,6 @@ async fn site() -> Cluster {
 fn seal_with(cluster: &Cluster, name: &str, byte: u8) {
     let key = base64::engine::general_purpose::STANDARD.encode([byte; 32]);
     std::fs::write(cluster.sealing_keys(), format!("{name}:{key}\n")).expect("the key can be written");
-}
-
-async fn send(cluster: &Cluster, method: Method, path: &str, body: &Value) -> Answer {
-    let url = format!("http://{}/api/v1{path}", cluster.http_address(0));
-    let call = Call::new(method, url, Some(&cluster.reader_key)).body("application/json", body.to_string());
-    call.send().await.expect("an answer")
-}
-
-async fn read(cluster: &Cluster, path: &str) -> Answer {
-    let url = format!("http://{}/api/v1{path}", cluster.http_address(0));
-    get(&url, Some(&cluster.reader_key)).await.expect("an answer")
 }
 
 /// A namespace whose schema makes secrets of its keys.
@@ -60,8 +44,7 @@ async fn vault(cluster: &Cluster, path: &str, workflow: Value) {
     }});
     let governance = json!({"inherit": true, "workflow": workflow, "schema": {"inline": schema.to_string()}});
     let body = json!({"path": path, "settings": {"governance": governance}});
-    let created = send(cluster, Method::POST, "/namespaces", &body).await;
-    assert_eq!(created.status, 201, "{}", created.text);
+    cluster.api(0).post("/namespaces", body).await.assert_status(201);
 }
 
 /// Whether a file below `folder` has these bytes.
@@ -96,6 +79,7 @@ fn tell_nothing(outputs: &[(String, String)]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_output_but_a_read_of_its_key_has_a_secret_and_no_file_has_a_sealed_one() {
     let cluster = site().await;
+    let api = cluster.api(0);
     let open = json!({"requireApproval": false, "minApprovers": 1});
     let reviewed = json!({"requireApproval": true, "minApprovers": 1});
     vault(&cluster, "/apps/open", open).await;
@@ -107,57 +91,39 @@ async fn no_output_but_a_read_of_its_key_has_a_secret_and_no_file_has_a_sealed_o
     for (key, secret, wrong) in [("sealed", ENCRYPTED, REFUSED[0]), ("masked", SENSITIVE, REFUSED[1])] {
         let path = format!("/config/apps/open/{key}");
         for secret in [format!("{secret}-first"), secret.to_owned()] {
-            let written = send(&cluster, Method::PUT, &path, &json!(secret)).await;
+            let written = api.put(&path, secret).await;
             assert_eq!(written.status, 200, "{key}: {}", written.text);
             outputs.push((format!("write of {key}"), written.text));
         }
         assert_eq!(
-            read(&cluster, &path).await.json()["value"],
+            api.get(&path).await.json()["value"],
             secret,
             "whoever reads the key has it"
         );
         let again = json!({"namespace": "/apps/open", "key": key, "value": secret});
-        let again = send(&cluster, Method::POST, "/publish-requests", &again).await;
-        assert_eq!(again.status, 201, "{}", again.text);
+        let again = api.post("/publish-requests", again).await;
+        again.assert_status(201);
         assert_eq!(again.json()["sensitive"], true, "{}", again.text);
         outputs.push((format!("request for the {key} that is live"), again.text));
         // Refused by the schema, by the precondition, and for want of approval.
-        let refused = send(&cluster, Method::PUT, &path, &json!(wrong)).await;
-        assert_eq!(refused.status, 422, "{}", refused.text);
+        let refused = api.put(&path, wrong).await;
+        refused.assert_status(422);
         outputs.push((format!("violation of {key}"), refused.text));
-        let direct = send(
-            &cluster,
-            Method::PUT,
-            &format!("/config/apps/reviewed/{key}"),
-            &json!(secret),
-        )
-        .await;
-        assert_eq!(direct.status, 409, "{}", direct.text);
+        let direct = api.put(&format!("/config/apps/reviewed/{key}"), secret).await;
+        direct.assert_status(409);
         outputs.push((format!("direct write of {key}"), direct.text));
 
-        let draft = send(
-            &cluster,
-            Method::PUT,
-            &format!("/drafts/apps/reviewed/{key}"),
-            &json!(secret),
-        )
-        .await;
-        assert_eq!(draft.status, 200, "{}", draft.text);
+        let draft = api.put(&format!("/drafts/apps/reviewed/{key}"), secret).await;
+        draft.assert_status(200);
         let body = json!({"namespace": "/apps/reviewed", "key": key, "reason": "because"});
-        let submitted = send(&cluster, Method::POST, "/publish-requests", &body).await;
-        assert_eq!(submitted.status, 201, "{}", submitted.text);
+        let submitted = api.post("/publish-requests", body).await;
+        submitted.assert_status(201);
         let id = submitted.json()["id"].as_str().expect("an id").to_owned();
-        let approved = send(
-            &cluster,
-            Method::POST,
-            &format!("/publish-requests/{id}/approve"),
-            &json!({}),
-        )
-        .await;
+        let approved = api.post(&format!("/publish-requests/{id}/approve"), json!({})).await;
         assert!(approved.status >= 400, "a key approves nothing: {}", approved.text);
         outputs.push((
             format!("request for {key}"),
-            read(&cluster, &format!("/publish-requests/{id}")).await.text,
+            api.get(&format!("/publish-requests/{id}")).await.text,
         ));
         outputs.push((format!("submission of {key}"), submitted.text));
         outputs.push((format!("approval of {key}"), approved.text));
@@ -174,9 +140,9 @@ async fn no_output_but_a_read_of_its_key_has_a_secret_and_no_file_has_a_sealed_o
         "/whoami",
         "/openapi.json",
     ] {
-        outputs.push((path.to_owned(), read(&cluster, path).await.text));
+        outputs.push((path.to_owned(), api.get(path).await.text));
     }
-    let metrics = get(&format!("http://{}/metrics", cluster.metrics_address(0)), None).await;
+    let metrics = scrape(&cluster, 0).await;
     outputs.push(("metrics".to_owned(), metrics.expect("an answer").text));
     // The four writes and the two submissions, whatever else is told.
     let mut told = 0;
@@ -185,8 +151,7 @@ async fn no_output_but_a_read_of_its_key_has_a_secret_and_no_file_has_a_sealed_o
         told += 1;
         outputs.push(("watch".to_owned(), event.data.to_string()));
     }
-    let log = std::fs::read_to_string(cluster.path("log-0")).expect("the log can be read");
-    outputs.push(("log".to_owned(), log));
+    outputs.push(("log".to_owned(), cluster.log(0)));
     tell_nothing(&outputs);
     // Log, state and snapshots; what is only sensitive is there, which shows that the search finds what there is.
     let folder = cluster.data_folder(0);
@@ -210,12 +175,11 @@ async fn a_backup_has_no_secret_and_what_is_restored_from_it_opens_with_the_same
     for when in ["early", "late"] {
         for (key, secret) in [("sealed", ENCRYPTED), ("masked", SENSITIVE)] {
             let value = json!(format!("{secret}-{when}"));
-            let written = send(&old, Method::PUT, &format!("/config/vault/{key}"), &value).await;
-            assert_eq!(written.status, 200, "{}", written.text);
+            let written = old.api(0).put(&format!("/config/vault/{key}"), value).await;
+            written.assert_status(200);
         }
         if when == "early" {
-            let snapshot = send(&old, Method::POST, "/admin/snapshot", &json!({})).await;
-            assert_eq!(snapshot.status, 200, "{}", snapshot.text);
+            old.api(0).post("/admin/snapshot", json!({})).await.assert_status(200);
         }
     }
     let backup = back_up(&old).await;
@@ -233,7 +197,7 @@ async fn a_backup_has_no_secret_and_what_is_restored_from_it_opens_with_the_same
     assert!(restored.status.success(), "{}", text(&restored));
     start(&mut new).await;
     let answer = async |part: &str| {
-        let answer = read(&new, "/config/vault/sealed").await.text;
+        let answer = new.api(0).get("/config/vault/sealed").await.text;
         answer.contains(part).then_some(()).ok_or(answer)
     };
     for (name, said) in [

@@ -5,40 +5,31 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use confman_core::access::Role;
-use reqwest::Method;
+use serde_json::json;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call, get};
-use crate::metrics::metric;
+use crate::http::Answer;
+use crate::metrics::{metric, wait_metric};
 use crate::process::PROGRAM;
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
 /// Writes `key` directly, whatever comes of it.
 pub(crate) async fn try_write(cluster: &Cluster, index: u8, key: &str, text: &str) -> Answer {
-    let url = format!("http://{}/api/v1/config/apps/{key}", cluster.http_address(index));
-    let call = Call::new(Method::PUT, url, Some(&cluster.reader_key));
-    call.body("text/plain", text).send().await.expect("an answer")
+    cluster.api(index).put_text(&format!("/config/apps/{key}"), text).await
 }
 
 /// Writes `key` directly and gives the log index of the write.
 pub(crate) async fn write(cluster: &Cluster, index: u8, key: &str, text: &str) -> u64 {
     let written = try_write(cluster, index, key, text).await;
-    assert_eq!(written.status, 200, "{}", written.text);
-    written.header("confman-index").parse().expect("an index")
+    written.assert_status(200);
+    written.index()
 }
 
 /// A cluster where the reader key may write directly to `/apps`.
 pub(crate) async fn cluster(settings: Settings) -> Cluster {
     let cluster = Cluster::running(settings.direct_writes()).await;
-    let body = cluster
-        .stamper
-        .declare(APPS, "/apps", &[(Role::Publisher, "key:reader")], None);
-    cluster
-        .courier_for_all()
-        .declare_namespace(&body)
-        .await
-        .expect("root may declare a namespace");
+    cluster.declare(APPS, "/apps", &[(Role::Publisher, "key:reader")]).await;
     cluster
 }
 
@@ -86,13 +77,9 @@ async fn a_lagging_node_catches_up_from_a_snapshot_when_the_log_is_purged() {
     assert!(snapshot > missed, "it came by snapshot: {snapshot}");
 
     for key in ["marker", "key-1", &format!("key-{number}")] {
-        let urls =
-            [leader, follower].map(|node| format!("http://{}/api/v1/config/apps/{key}", cluster.http_address(node)));
-        let mut answers = Vec::new();
-        for url in urls {
-            answers.push(get(&url, Some(&cluster.reader_key)).await.expect("an answer").text);
-        }
-        assert_eq!(answers[0], answers[1], "{key} is the same on both");
+        let path = format!("/config/apps/{key}");
+        let read = async |node| cluster.api(node).get(&path).await.text;
+        assert_eq!(read(leader).await, read(follower).await, "{key} is the same on both");
     }
     // It keeps what it was given, and goes on from there.
     cluster.kill(follower);
@@ -104,34 +91,20 @@ async fn a_lagging_node_catches_up_from_a_snapshot_when_the_log_is_purged() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_write_to_another_node_sees_the_write_before_it() {
     let cluster = Cluster::running(Settings::nodes(3).direct_writes()).await;
-    let admin = [(Role::Admin, "key:reader")];
-    let body = cluster.stamper.declare(APPS, "/apps", &admin, None);
-    let declared = cluster.courier_for_all().declare_namespace(&body).await;
-    declared.expect("root may declare a namespace");
+    cluster.declare(APPS, "/apps", &[(Role::Admin, "key:reader")]).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
-    let send = async |node: u8, method: Method, path: &str, body: String| {
-        let url = format!("http://{}/api/v1{path}", cluster.http_address(node));
-        let call = Call::new(method, url, Some(&cluster.reader_key)).body("application/json", body);
-        call.send().await.expect("an answer")
-    };
     for number in 0..5 {
-        let body = format!(r#"{{"path": "/apps/n{number}", "settings": {{"governance": {{"inherit": true}}}}}}"#);
-        let created = send(leader, Method::POST, "/namespaces", body).await;
-        assert_eq!(created.status, 201, "{}", created.text);
-        let workflow = r#"{"workflow": {"requireApproval": true, "minApprovers": 2}}"#.to_owned();
+        let body = json!({"path": format!("/apps/n{number}"), "settings": {"governance": {"inherit": true}}});
+        cluster.api(leader).post("/namespaces", body).await.assert_status(201);
+        let workflow = json!({"workflow": {"requireApproval": true, "minApprovers": 2}});
         let path = format!("/namespaces/apps/n{number}:workflow");
-        let changed = send(follower, Method::PUT, &path, workflow).await;
-        assert_eq!(changed.status, 200, "{}", changed.text);
+        cluster.api(follower).put(&path, workflow).await.assert_status(200);
     }
 }
 
 /// Waits until the log of `node` begins after `index`.
 async fn wait_purged(cluster: &Cluster, node: u8, index: u64) {
-    eventually("the log is purged", async || {
-        let purged = metric(cluster, node, "confman_raft_purged_index").await?;
-        (purged > index).then_some(()).ok_or(format!("up to {purged}"))
-    })
-    .await;
+    wait_metric(cluster, node, "confman_raft_purged_index", |purged| purged > index).await;
 }
 
 /// Changes a byte in each snapshot of a data folder, and none in its state.

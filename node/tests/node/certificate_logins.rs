@@ -1,52 +1,24 @@
 //! People who log in with a client certificate, through a whole node.
 
-use std::net::IpAddr;
-
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::identity::Identity;
 use confman_core::principal::Principal;
 use confman_node::net::tls::Holder;
-use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,
-    KeyUsagePurpose,
-};
+use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose};
 use reqwest::{Client, Method, Response};
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
-use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
 
-use crate::certificates::Authority;
+use crate::certificates::{self, Authority, tls_client};
 use crate::cluster::{Cluster, Settings};
 use crate::wait::eventually;
 
-type Issuer = CertifiedIssuer<'static, KeyPair>;
-
-fn authority_of_people() -> Issuer {
-    let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
-    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-    let key = KeyPair::generate().expect("a key can be made");
-    CertifiedIssuer::self_signed(params, key).expect("the CA can sign itself")
-}
-
 /// What a person shows: a certificate with its key.
-struct Login {
-    certificate: CertificateDer<'static>,
-    key: KeyPair,
-}
-
-fn login(issuer: &Issuer, name: &str, group: &str) -> Login {
+fn login(issuer: &Authority, name: &str, group: &str) -> certificates::Identity {
     let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
     params.distinguished_name.push(DnType::CommonName, name);
     params.distinguished_name.push(DnType::OrganizationName, group);
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
-    let key = KeyPair::generate().expect("a key can be made");
-    let certificate = params.signed_by(&key, issuer).expect("the CA can sign");
-    Login {
-        certificate: certificate.der().clone(),
-        key,
-    }
+    issuer.sign(&params)
 }
 
 /// A cluster whose clients' port speaks TLS.
@@ -57,26 +29,23 @@ struct Served {
 }
 
 impl Served {
-    async fn start(people: &Issuer) -> Self {
+    async fn start(people: &Authority) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let tls = folder.path().join("tls");
         let settings = Settings::nodes(1).with_variable("CONFMAN_HTTP_TLS_DIR", tls.display().to_string());
         let mut cluster = Cluster::prepare(settings);
         let authority = Authority::new();
-        let address: IpAddr = cluster.ip(0);
-        authority
-            .issue(Holder::Node, &cluster.id, address)
-            .write(&tls, &authority);
+        let identity = authority.issue(Holder::Node, &cluster.id, cluster.ip(0));
+        identity.write(&tls, &authority);
         cluster.start_node(0);
         let mut body = cluster.initialise();
         body.root_admins
             .push(Principal::parse("user:mtls/root").expect("a subject"));
         body.identity = Identity {
-            client_ca_pem: Some(people.pem()),
+            client_ca_pem: Some(people.certificate()),
             ..Identity::default()
         };
-        let courier = cluster.courier(0);
-        eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await;
+        cluster.bootstrap(&body).await;
         Self {
             cluster,
             _folder: folder,
@@ -85,22 +54,8 @@ impl Served {
     }
 
     /// A client with this login, or none.
-    fn client(&self, login: Option<Login>) -> Client {
-        let pem = self.authority.certificate();
-        let mut roots = RootCertStore::empty();
-        let root = CertificateDer::from_pem_slice(pem.as_bytes()).expect("a certificate");
-        roots.add(root).expect("a CA");
-        let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
-        let tls = ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .expect("ring speaks TLS")
-            .with_root_certificates(roots);
-        let tls = match login {
-            Some(Login { certificate, key }) => tls
-                .with_client_auth_cert(vec![certificate], PrivatePkcs8KeyDer::from(key.serialize_der()).into())
-                .expect("the key is the certificate's"),
-            None => tls.with_no_client_auth(),
-        };
+    fn client(&self, login: Option<&certificates::Identity>) -> Client {
+        let tls = tls_client(Some(&self.authority), login);
         // A certificate is asked for in the handshake, so each call has one of its own.
         let builder = Client::builder()
             .tls_backend_preconfigured(tls)
@@ -117,11 +72,11 @@ impl Served {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_with_certificates_ask_and_approve_and_others_do_not_get_in() {
-    let people = authority_of_people();
+    let people = Authority::new();
     let served = Served::start(&people).await;
-    let root = served.client(Some(login(&people, "root", "platform")));
-    let ada = served.client(Some(login(&people, "ada", "team-a")));
-    let bob = served.client(Some(login(&people, "bob", "team-a")));
+    let root = served.client(Some(&login(&people, "root", "platform")));
+    let ada = served.client(Some(&login(&people, "ada", "team-a")));
+    let bob = served.client(Some(&login(&people, "bob", "team-a")));
     let known = eventually("the CA of people is in force", async || {
         let answer = served.send(&ada, Method::GET, "/whoami", Value::Null).await;
         let answer = answer.map_err(|error| error.to_string())?;
@@ -153,7 +108,7 @@ async fn people_with_certificates_ask_and_approve_and_others_do_not_get_in() {
     let approved: Value = approved.expect("an answer").json().await.expect("a request");
     assert_eq!(approved["state"], "Published", "{approved}");
 
-    let stranger = served.client(Some(login(&authority_of_people(), "root", "platform")));
+    let stranger = served.client(Some(&login(&Authority::new(), "root", "platform")));
     let refused = served.send(&stranger, Method::GET, "/whoami", Value::Null).await;
     assert!(refused.is_err(), "the handshake must fail: {refused:?}");
     let nobody = served

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 use std::path::Path;
+use std::sync::Arc;
 
 use confman_core::ids::ClusterId;
 use confman_node::net::tls::Holder;
@@ -9,6 +10,9 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose,
     SanType,
 };
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{ClientConfig, RootCertStore};
 
 /// A certificate with its key.
 pub(crate) struct Identity {
@@ -56,6 +60,10 @@ impl Authority {
             .extend([SanType::URI(uri), SanType::IpAddress(address)]);
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         change(&mut params);
+        self.sign(&params)
+    }
+
+    pub(crate) fn sign(&self, params: &CertificateParams) -> Identity {
         let key = KeyPair::generate().expect("a key can be made");
         let certificate = params.signed_by(&key, &self.issuer).expect("the CA can sign");
         Identity {
@@ -84,4 +92,22 @@ impl Identity {
             std::fs::write(folder.join(name), text).expect("the file can be written");
         }
     }
+}
+
+/// Trusts `authority` and shows `identity`, each if there is one.
+pub(crate) fn tls_client(authority: Option<&Authority>, identity: Option<&Identity>) -> ClientConfig {
+    let mut roots = RootCertStore::empty();
+    if let Some(authority) = authority {
+        roots.add(authority.issuer.der().clone()).expect("a CA");
+    }
+    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .expect("ring speaks TLS")
+        .with_root_certificates(roots);
+    let Some(identity) = identity else {
+        return builder.with_no_client_auth();
+    };
+    let chain = vec![CertificateDer::from_pem_slice(identity.certificate.as_bytes()).expect("a certificate")];
+    let key = PrivateKeyDer::from_pem_slice(identity.key.as_bytes()).expect("a key");
+    builder.with_client_auth_cert(chain, key).expect("they belong together")
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use confman_api::client::{ClientError, CourierClient, CourierOptions};
 use confman_api::internal::{Initialise, MemberRole, NodeStatus, Recorded, StampKey};
+use confman_core::access::Role;
 use confman_core::delegation::Delegations;
 use confman_core::identity::Identity;
 use confman_core::ids::{ClusterId, Timestamp};
@@ -15,9 +16,11 @@ use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
 use confman_node::auth::api_keys::{digest_of, generate};
 use confman_node::net::tls::Holder;
+use reqwest::Method;
 use tempfile::TempDir;
 
 use crate::certificates::Authority;
+use crate::http::{Api, Call};
 use crate::people::Stamper;
 use crate::process::{PROGRAM, Process};
 use crate::wait::eventually;
@@ -145,19 +148,42 @@ impl Cluster {
 
     /// A bootstrapped cluster, every node ready.
     pub(crate) async fn running(settings: Settings) -> Self {
-        let cluster = Self::start(settings);
-        cluster.bootstrap().await;
-        for index in 0..cluster.settings.nodes {
-            cluster.wait_ready(index).await;
+        Self::start(settings).ready(|_| {}).await
+    }
+
+    /// Bootstraps the nodes that run, with what `change` does to the request, and waits until each is ready.
+    pub(crate) async fn ready(self, change: impl FnOnce(&mut Initialise)) -> Self {
+        let mut body = self.initialise();
+        change(&mut body);
+        self.bootstrap(&body).await;
+        for index in self.running_nodes() {
+            self.wait_ready(index).await;
         }
-        cluster
+        self
     }
 
     /// Bootstraps like the operator: asks again until it is done.
-    pub(crate) async fn bootstrap(&self) -> Recorded<Outcome> {
+    pub(crate) async fn bootstrap(&self, body: &Initialise) -> Recorded<Outcome> {
         let courier = self.courier(0);
-        let body = self.initialise();
-        eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await
+        eventually("the cluster is bootstrapped", async || courier.initialise(body).await).await
+    }
+
+    /// Has root declare the namespace `path` by the object `name`; the log index of that.
+    pub(crate) async fn declare(&self, name: &str, path: &str, roles: &[(Role, &str)]) -> u64 {
+        let body = self.stamper.declare(name, path, roles, None);
+        let declared = self.courier_for_all().declare_namespace(&body).await;
+        declared.expect("root may declare a namespace").position.index
+    }
+
+    /// The HTTP API of node `index`, called with the reader's key.
+    pub(crate) fn api(&self, index: u8) -> Api {
+        Api::anonymous(self.http_address(index)).with_key(&self.reader_key)
+    }
+
+    /// A request for `/health` of node `index`, with `rest` behind it.
+    pub(crate) fn health(&self, index: u8, rest: &str) -> Call {
+        let url = format!("http://{}/health{rest}", self.http_address(index));
+        Call::new(Method::GET, url, None)
     }
 
     pub(crate) fn initialise(&self) -> Initialise {
@@ -225,6 +251,12 @@ impl Cluster {
         let command = self.run_command(index, &tls);
         let log = self.path(&format!("log-{index}"));
         self.processes[usize::from(index)] = Some(Process::start(command, &log));
+    }
+
+    /// The same, and waits until it is ready.
+    pub(crate) async fn start_ready(&mut self, index: u8) {
+        self.start_node(index);
+        self.wait_ready(index).await;
     }
 
     /// The file of sealing keys; nodes that start while it is there use it.
@@ -351,9 +383,8 @@ impl Cluster {
     }
 
     pub(crate) async fn wait_ready(&self, index: u8) {
-        let url = format!("http://{}/health/ready", self.http_address(index));
         eventually(&format!("node {index} is ready"), async || {
-            let answer = crate::http::get(&url, None).await?;
+            let answer = self.health(index, "/ready").send().await?;
             (answer.status == 200).then_some(()).ok_or(answer.text)
         })
         .await;
@@ -368,6 +399,22 @@ impl Cluster {
                 .map_err(|error| error.to_string())?
                 .last_applied_index;
             (applied >= log_index).then_some(()).ok_or(format!("applied {applied}"))
+        })
+        .await;
+    }
+
+    /// The same for every node that runs.
+    pub(crate) async fn wait_all_applied(&self, log_index: u64) {
+        for index in self.running_nodes() {
+            self.wait_applied(index, log_index).await;
+        }
+    }
+
+    /// Waits until node `index` has logged `text`.
+    pub(crate) async fn wait_logged(&self, index: u8, text: &str) {
+        eventually(&format!("node {index} logs {text}"), async || {
+            let log = self.log(index);
+            log.contains(text).then_some(()).ok_or(log)
         })
         .await;
     }

@@ -1,7 +1,6 @@
 //! Many write at once where a schema holds: nobody is refused for the others, and the schema holds all the same.
 
 use futures::future::join_all;
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::http::Answer;
@@ -16,7 +15,7 @@ async fn written_at_once(schema: Value, key: impl Fn(usize) -> String) -> Vec<An
         .await;
     let write = async |number| {
         let path = format!("/config/busy/{}", key(number));
-        dev.send(Method::PUT, &path, json!(number)).await
+        dev.api.put(&path, number).await
     };
     join_all((0..WRITERS).map(write)).await
 }

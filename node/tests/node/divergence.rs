@@ -9,23 +9,17 @@ use confman_store::types::Entry;
 use futures::stream;
 use openraft::EntryPayload;
 use openraft::storage::{RaftLogReader as _, RaftStateMachine as _};
-use reqwest::Method;
 
-use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call};
-use crate::status::running;
+use crate::cluster::Cluster;
+use crate::http::Answer;
+use crate::status::comparing_every;
 use crate::wait::eventually;
 
 /// Status of a node that stopped because it cannot trust itself.
 const FAULT: i32 = 70;
 
 async fn put(cluster: &Cluster, node: u8) -> Answer {
-    let url = format!("http://{}/api/v1/config/victim", cluster.http_address(node));
-    let call = Call::new(Method::PUT, url, Some(&cluster.reader_key));
-    call.body("application/json", "\"sound\"")
-        .send()
-        .await
-        .expect("an answer")
+    cluster.api(node).put("/config/victim", "sound").await
 }
 
 /// Has the replica in `folder` apply what is in its log, but for the last value of the victim, which becomes another one.
@@ -65,11 +59,6 @@ async fn damage(folder: &Path) -> bool {
     true
 }
 
-async fn comparing_often() -> Cluster {
-    let settings = Settings::nodes(3).direct_writes();
-    running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "2")).await
-}
-
 /// Stops a follower and gives it another state.
 async fn damage_a_follower(cluster: &mut Cluster) -> u8 {
     let victim = cluster.follower().await;
@@ -79,14 +68,13 @@ async fn damage_a_follower(cluster: &mut Cluster) -> u8 {
         if damage(&cluster.data_folder(victim)).await {
             return victim;
         }
-        cluster.start_node(victim);
-        cluster.wait_ready(victim).await;
+        cluster.start_ready(victim).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_with_another_state_stops_and_the_others_go_on() {
-    let mut cluster = comparing_often().await;
+    let mut cluster = comparing_every("2").await;
     let victim = damage_a_follower(&mut cluster).await;
     cluster.start_node(victim);
     assert_eq!(cluster.process(victim).end().await.code(), Some(FAULT));
@@ -101,14 +89,13 @@ async fn a_replica_with_another_state_stops_and_the_others_go_on() {
     assert_eq!(put(&cluster, leader).await.status, 200, "the others go on");
 
     cluster.lose_volume(victim);
-    cluster.start_node(victim);
-    cluster.wait_ready(victim).await;
+    cluster.start_ready(victim).await;
     assert_eq!(put(&cluster, victim).await.status, 200, "it is a new member");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_replicas_that_differ_say_so_until_the_third_is_back_and_decides() {
-    let mut cluster = comparing_often().await;
+    let mut cluster = comparing_every("2").await;
     let away = cluster.follower().await;
     cluster.kill(away);
     let victim = damage_a_follower(&mut cluster).await;

@@ -10,11 +10,10 @@ use confman_store::codec::wire;
 use confman_store::types::{SnapshotMeta, StoredMembership, Vote};
 use confman_store::{SnapshotFile, SnapshotManifest};
 use futures::StreamExt as _;
-use reqwest::Method;
 
 use crate::catch_up;
 use crate::cluster::{Cluster, Settings};
-use crate::http::Call;
+use crate::http::Api;
 use crate::renewal::{connections, id};
 use crate::wait::{DEADLINE, eventually};
 use crate::workflow::{declare_apps, publish, read_value};
@@ -25,9 +24,7 @@ async fn reads_and_writes_go_on_after_the_leader_was_killed() {
     declare_apps(&cluster).await;
     let (_, index) = publish(&cluster, &cluster.courier_for_all(), "request-1", "colour", "\"blue\"").await;
     let leader = cluster.leader().await;
-    for node in 0..3 {
-        cluster.wait_applied(node, index).await;
-    }
+    cluster.wait_all_applied(index).await;
     cluster.kill(leader);
 
     // The survivors answer stale reads all the time, also while nobody leads.
@@ -35,10 +32,7 @@ async fn reads_and_writes_go_on_after_the_leader_was_killed() {
     let deadline = Instant::now() + DEADLINE;
     loop {
         for node in &survivors {
-            assert_eq!(
-                read_value(&cluster, *node, "colour", "stale").await.as_deref(),
-                Some("\"blue\"")
-            );
+            assert_colour(&cluster, *node, "stale", "blue").await;
         }
         let status = cluster.status(survivors[0]).await.expect("the status is served");
         let own = status
@@ -55,18 +49,12 @@ async fn reads_and_writes_go_on_after_the_leader_was_killed() {
     }
     let (_, index) = publish(&cluster, &cluster.courier_for_all(), "request-2", "colour", "\"green\"").await;
     for node in survivors {
-        assert_eq!(
-            read_value(&cluster, node, "colour", "linearizable").await.as_deref(),
-            Some("\"green\"")
-        );
+        assert_colour(&cluster, node, "linearizable", "green").await;
     }
 
     cluster.start_node(leader);
     cluster.wait_applied(leader, index).await;
-    assert_eq!(
-        read_value(&cluster, leader, "colour", "stale").await.as_deref(),
-        Some("\"green\"")
-    );
+    assert_colour(&cluster, leader, "stale", "green").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -77,25 +65,16 @@ async fn a_leader_that_is_told_to_stop_hands_over_first() {
     // The follower that forwards a write keeps its stream to the leader open.
     let follower = cluster.courier(cluster.follower().await);
     publish(&cluster, &follower, "request-0", "size", "\"large\"").await;
-    let status = cluster.process(leader).stop("-TERM").await;
-    assert_eq!(status.code(), Some(0));
-    let log = std::fs::read_to_string(cluster.path(&format!("log-{leader}"))).expect("the log is there");
+    assert_stops_at_once(&mut cluster, leader).await;
+    let log = cluster.log(leader);
     assert!(log.contains("the leadership is handed over"), "{log}");
-    assert!(
-        !log.contains("did not end in time"),
-        "everything stops when it is told to: {log}"
-    );
     cluster.kill(leader);
     // A handover leaves no gap that a write could not wait out.
     let courier = cluster.courier(cluster.running_nodes().next().expect("two nodes run"));
     publish(&cluster, &courier, "request-1", "colour", "\"red\"").await;
 
-    cluster.start_node(leader);
-    cluster.wait_ready(leader).await;
-    assert_eq!(
-        read_value(&cluster, leader, "colour", "linearizable").await.as_deref(),
-        Some("\"red\"")
-    );
+    cluster.start_ready(leader).await;
+    assert_colour(&cluster, leader, "linearizable", "red").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -117,6 +96,12 @@ async fn assert_stops_at_once(cluster: &mut Cluster, node: u8) {
         !log.contains("did not end in time"),
         "everything stops when it is told to: {log}"
     );
+}
+
+/// Asserts that `node` answers a read of `colour` at this consistency with the text `colour`.
+async fn assert_colour(cluster: &Cluster, node: u8, consistency: &str, colour: &str) {
+    let read = read_value(cluster, node, "colour", consistency).await;
+    assert_eq!(read, Some(format!("\"{colour}\"")), "node {node}, {consistency}");
 }
 
 /// Of a snapshot that is one file of `length` bytes.
@@ -162,11 +147,7 @@ async fn a_follower_that_is_told_to_stop_does_not_wait_for_the_rest_of_a_snapsho
     let frames = futures::stream::iter(begin.map(Frame::new)).chain(futures::stream::pending());
     let mut connections = connections(&cluster, id, leader, follower).await;
     let sending = tokio::spawn(async move { connections.snapshot.snapshot(frames).await.map(drop) });
-    eventually("the snapshot begins", async || {
-        let log = cluster.log(follower);
-        log.contains("receiving a snapshot").then_some(()).ok_or(log)
-    })
-    .await;
+    cluster.wait_logged(follower, "receiving a snapshot").await;
     assert_stops_at_once(&mut cluster, follower).await;
     sending.await.expect("no panic").expect_err("it was not received");
 }
@@ -201,36 +182,17 @@ async fn without_a_quorum_writes_are_refused_and_stale_reads_served() {
     declare_apps(&cluster).await;
     publish(&cluster, &cluster.courier_for_all(), "request-1", "colour", "\"blue\"").await;
     let survivor = cluster.follower().await;
-    assert_eq!(
-        read_value(&cluster, survivor, "colour", "linearizable")
-            .await
-            .as_deref(),
-        Some("\"blue\"")
-    );
+    assert_colour(&cluster, survivor, "linearizable", "blue").await;
     for node in (0..3).filter(|node| *node != survivor) {
         cluster.kill(node);
     }
-    let url = format!("http://{}", cluster.http_address(survivor));
-    eventually("the quorum is missed", async || {
-        let answer = crate::http::get(&format!("{url}/health/ready?level=linearizable"), None).await?;
-        (answer.status == 503).then_some(()).ok_or(answer.text)
-    })
-    .await;
-    let key = Some(cluster.reader_key.as_str());
-    let read = crate::http::get(
-        &format!("{url}/api/v1/config/apps/colour?consistency=linearizable"),
-        key,
-    )
-    .await;
-    let problem = read.expect("an answer").problem();
+    let readiness = cluster.health(survivor, "/ready?level=linearizable");
+    readiness.until(503, "").await;
+    let path = "/config/apps/colour?consistency=linearizable";
+    let problem = cluster.api(survivor).get(path).await.problem();
     assert_eq!(problem.status, 503, "{problem:?}");
-    assert_eq!(
-        read_value(&cluster, survivor, "colour", "stale").await.as_deref(),
-        Some("\"blue\"")
-    );
-    let alive = crate::http::get(&format!("{url}/health"), None)
-        .await
-        .expect("an answer");
+    assert_colour(&cluster, survivor, "stale", "blue").await;
+    let alive = cluster.health(survivor, "").await;
     assert_eq!(alive.status, 200, "liveness never depends on a quorum");
     let refused = cluster
         .courier(survivor)
@@ -243,18 +205,15 @@ async fn without_a_quorum_writes_are_refused_and_stale_reads_served() {
 /// What the writers of a test share.
 struct Load {
     /// Where each node takes writes.
-    bases: Vec<String>,
-    api_key: String,
+    apis: Vec<Api>,
     acknowledged: AtomicUsize,
     stop: AtomicBool,
 }
 
 impl Load {
     fn on(cluster: &Cluster) -> Arc<Self> {
-        let base = |node| format!("http://{}/api/v1/config/apps", cluster.http_address(node));
         Arc::new(Self {
-            bases: cluster.running_nodes().map(base).collect(),
-            api_key: cluster.reader_key.clone(),
+            apis: cluster.running_nodes().map(|node| cluster.api(node)).collect(),
             acknowledged: AtomicUsize::new(0),
             stop: AtomicBool::new(false),
         })
@@ -272,21 +231,20 @@ impl Load {
     /// where nothing did.
     async fn write(self: Arc<Self>, writer: usize) -> BTreeMap<String, Option<u16>> {
         let mut answers = BTreeMap::new();
-        let mut node = writer % self.bases.len();
+        let mut node = writer % self.apis.len();
         for number in 0.. {
             if self.stop.load(Ordering::Relaxed) {
                 break;
             }
             let key = format!("w{writer}-{number}");
-            let url = format!("{}/{key}", self.bases[node]);
-            let call = Call::new(Method::PUT, url, Some(&self.api_key)).body("text/plain", key.clone());
+            let call = self.apis[node].put_text(&format!("/config/apps/{key}"), key.clone());
             let status = call.send().await.ok().map(|answer| answer.status);
             match status {
                 Some(200) => {
                     self.acknowledged.fetch_add(1, Ordering::Relaxed);
                 }
                 Some(_) => {}
-                None => node = (node + 1) % self.bases.len(),
+                None => node = (node + 1) % self.apis.len(),
             }
             answers.insert(key, status);
         }
@@ -332,8 +290,7 @@ async fn writes_wait_for_a_silent_leader_only_until_there_is_another() {
     let leader = cluster.leader().await;
     let (connected, fresh) = ((leader + 1) % 3, (leader + 2) % 3);
     cluster.kill(fresh);
-    cluster.start_node(fresh);
-    cluster.wait_ready(fresh).await;
+    cluster.start_ready(fresh).await;
     catch_up::write(&cluster, connected, "word", "before").await;
     cluster.process(leader).signal("-STOP");
     let (sent, never_sent) = tokio::join!(

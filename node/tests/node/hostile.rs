@@ -9,7 +9,6 @@ use serde_json::{Value, json};
 
 use crate::bad_input::{events, parse};
 use crate::cluster::{Cluster, Settings};
-use crate::http::get;
 use crate::wait::DEADLINE;
 use crate::workflow::APPS;
 
@@ -91,6 +90,12 @@ impl Table {
     fn put(&mut self, what: &str, media_type: &str, body: &[u8], expected: (u16, &'static str, &'static str)) {
         let headers = format!("content-type: {media_type}\r\n");
         self.line(what, ("PUT", COLOUR), &headers, body, expected);
+    }
+
+    /// A write of the text `x`, with one more header line.
+    fn put_with(&mut self, what: &str, header: &str, expected: (u16, &'static str, &'static str)) {
+        let headers = format!("content-type: text/plain\r\n{header}\r\n");
+        self.line(what, ("PUT", COLOUR), &headers, b"x", expected);
     }
 
     fn schema(&mut self, what: &str, schema: &Value) {
@@ -219,35 +224,12 @@ fn schemas(table: &mut Table) {
 fn conditions_and_positions(table: &mut Table, cursor_of_others: &str) {
     let parameter = |field| (400, "invalid-parameter", field);
     for tag in ["blue", "\"sha256:zz\"", "W/\"x\"", "\"a\", \"b\""] {
-        let headers = format!("content-type: text/plain\r\nif-match: {tag}\r\n");
-        table.line(
-            "a tag that is none",
-            ("PUT", COLOUR),
-            &headers,
-            b"x",
-            parameter("If-Match"),
-        );
+        table.put_with("a tag that is none", &format!("if-match: {tag}"), parameter("If-Match"));
     }
-    let headers = format!(
-        "content-type: text/plain\r\nif-match: \"sha256:{}\"\r\n",
-        "0".repeat(64)
-    );
-    table.line(
-        "a tag of nothing",
-        ("PUT", COLOUR),
-        &headers,
-        b"x",
-        (412, "precondition-failed", ""),
-    );
-    let key = "k".repeat(300);
-    let headers = format!("content-type: text/plain\r\nidempotency-key: {key}\r\n");
-    table.line(
-        "a long idempotency key",
-        ("PUT", COLOUR),
-        &headers,
-        b"x",
-        parameter("Idempotency-Key"),
-    );
+    let header = format!("if-match: \"sha256:{}\"", "0".repeat(64));
+    table.put_with("a tag of nothing", &header, (412, "precondition-failed", ""));
+    let header = format!("idempotency-key: {}", "k".repeat(300));
+    table.put_with("a long idempotency key", &header, parameter("Idempotency-Key"));
     for path in [
         "?cursor=x",
         "?cursor=AAAA",
@@ -315,11 +297,10 @@ fn framing(table: &mut Table) {
 
 async fn site() -> Cluster {
     let cluster = Cluster::running(Settings::nodes(1).direct_writes()).await;
-    for (name, path, holder) in [(APPS, "/apps", "key:reader"), ("secret", "/secret", "user:nobody")] {
-        let body = cluster.stamper.declare(name, path, &[(Role::Admin, holder)], None);
-        let declared = cluster.courier(0).declare_namespace(&body).await;
-        declared.expect("root may declare a namespace");
-    }
+    cluster.declare(APPS, "/apps", &[(Role::Admin, "key:reader")]).await;
+    cluster
+        .declare("secret", "/secret", &[(Role::Admin, "user:nobody")])
+        .await;
     for key in ["colour", "size"] {
         crate::catch_up::write(&cluster, 0, key, "blue").await;
     }
@@ -354,8 +335,7 @@ fn resident_bytes(cluster: &mut Cluster) -> u64 {
 async fn every_hostile_input_gets_its_documented_answer_and_changes_nothing() {
     let mut cluster = site().await;
     let told = events(&cluster).await;
-    let url = format!("http://{}/api/v1/config/apps?limit=1", cluster.http_address(0));
-    let page = get(&url, Some(&cluster.reader_key)).await.expect("an answer").json();
+    let page = cluster.api(0).get("/config/apps?limit=1").await.json();
     let cursor = page["pagination"]["nextCursor"]
         .as_str()
         .expect("a second page")

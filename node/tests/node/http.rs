@@ -1,12 +1,19 @@
 //! Plain HTTP as any client would speak it, and raw bytes as none should.
 
+use std::fmt::Display;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use confman_api::problem::Problem;
+use confman_api::client::{Client, ClientOptions, Credential};
+use confman_api::problem::{Problem, ProblemType};
+use futures::future::BoxFuture;
 use reqwest::Method;
 use reqwest::header::HeaderMap;
+use serde::Serialize;
+
+use crate::certificates::tls_client;
+use crate::wait::eventually;
 
 /// An answer, read to its end.
 #[derive(Debug)]
@@ -34,6 +41,27 @@ impl Answer {
         serde_json::from_str(&self.text).expect("the answer is a problem")
     }
 
+    #[track_caller]
+    pub(crate) fn assert_status(&self, status: u16) {
+        assert_eq!(self.status, status, "{}", self.text);
+    }
+
+    #[track_caller]
+    pub(crate) fn assert_problem(&self, kind: ProblemType) {
+        assert_eq!(self.problem().kind(), Some(kind), "{}", self.text);
+    }
+
+    /// Asserts that it is a problem that names `field`.
+    #[track_caller]
+    pub(crate) fn assert_field(&self, field: &str) {
+        assert_eq!(self.problem().field.as_deref(), Some(field), "{}", self.text);
+    }
+
+    /// The log index that it names.
+    pub(crate) fn index(&self) -> u64 {
+        self.header("confman-index").parse().expect("an index")
+    }
+
     pub(crate) fn header(&self, name: &str) -> &str {
         self.headers
             .get(name)
@@ -41,22 +69,88 @@ impl Answer {
     }
 }
 
-/// A request to be sent.
-pub(crate) struct Call<'a> {
-    pub(crate) method: Method,
-    pub(crate) url: String,
-    pub(crate) key: Option<&'a str>,
-    pub(crate) headers: Vec<(&'static str, String)>,
-    pub(crate) body: Option<Vec<u8>>,
+/// The routes below `/api/v1` of one node, with the credential of one caller.
+#[derive(Clone)]
+pub(crate) struct Api {
+    url: String,
+    credential: Vec<(&'static str, String)>,
 }
 
-impl<'a> Call<'a> {
-    pub(crate) fn new(method: Method, url: impl Into<String>, key: Option<&'a str>) -> Self {
+impl Api {
+    pub(crate) fn anonymous(address: impl Display) -> Self {
+        let (url, credential) = (format!("http://{address}/api/v1"), Vec::new());
+        Self { url, credential }
+    }
+
+    pub(crate) fn with_key(&self, key: &str) -> Self {
+        self.with_credential("x-api-key", key.to_owned())
+    }
+
+    pub(crate) fn with_token(&self, token: &str) -> Self {
+        self.with_credential("authorization", format!("Bearer {token}"))
+    }
+
+    fn with_credential(&self, header: &'static str, value: String) -> Self {
+        let (url, credential) = (self.url.clone(), vec![(header, value)]);
+        Self { url, credential }
+    }
+
+    pub(crate) fn call(&self, method: Method, path: &str) -> Call {
+        let mut call = Call::new(method, format!("{}{path}", self.url), None);
+        call.headers.clone_from(&self.credential);
+        call
+    }
+
+    pub(crate) fn get(&self, path: &str) -> Call {
+        self.call(Method::GET, path)
+    }
+
+    pub(crate) fn delete(&self, path: &str) -> Call {
+        self.call(Method::DELETE, path)
+    }
+
+    pub(crate) fn put(&self, path: &str, body: impl Serialize) -> Call {
+        self.call(Method::PUT, path).json(body)
+    }
+
+    pub(crate) fn put_text(&self, path: &str, text: impl Into<Vec<u8>>) -> Call {
+        self.call(Method::PUT, path).body("text/plain", text)
+    }
+
+    pub(crate) fn post(&self, path: &str, body: impl Serialize) -> Call {
+        self.call(Method::POST, path).json(body)
+    }
+
+    pub(crate) fn patch(&self, path: &str, body: impl Serialize) -> Call {
+        self.call(Method::PATCH, path).json(body)
+    }
+}
+
+/// A request to be sent. Awaiting it sends it, and fails the test unless an answer comes.
+#[derive(Clone)]
+#[must_use]
+pub(crate) struct Call {
+    method: Method,
+    url: String,
+    headers: Vec<(&'static str, String)>,
+    body: Option<Vec<u8>>,
+}
+
+impl IntoFuture for Call {
+    type Output = Answer;
+    type IntoFuture = BoxFuture<'static, Answer>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async { self.send().await.expect("an answer") })
+    }
+}
+
+impl Call {
+    pub(crate) fn new(method: Method, url: impl Into<String>, key: Option<&str>) -> Self {
         Self {
             method,
             url: url.into(),
-            key,
-            headers: Vec::new(),
+            headers: key.iter().map(|key| ("x-api-key", (*key).to_owned())).collect(),
             body: None,
         }
     }
@@ -71,12 +165,23 @@ impl<'a> Call<'a> {
         self.header("content-type", media_type)
     }
 
+    pub(crate) fn json(self, body: impl Serialize) -> Self {
+        self.body("application/json", serde_json::to_vec(&body).expect("the body is JSON"))
+    }
+
+    /// Sends it again and again until the answer has this status and contains `text`.
+    pub(crate) async fn until(self, status: u16, text: &str) -> Answer {
+        eventually(&format!("{} is answered with {status} {text}", self.url), async || {
+            let answer = self.clone().await;
+            let is_it = answer.status == status && answer.text.contains(text);
+            if is_it { Ok(answer) } else { Err(answer) }
+        })
+        .await
+    }
+
     /// Sends it; an error is the text of what went wrong on the way.
     pub(crate) async fn send(self) -> Result<Answer, String> {
         let mut request = client().request(self.method, &self.url);
-        if let Some(key) = self.key {
-            request = request.header("x-api-key", key);
-        }
         for (name, value) in self.headers {
             request = request.header(name, value);
         }
@@ -109,17 +214,23 @@ pub(crate) fn multiplexed() -> reqwest::Client {
 }
 
 fn builder() -> reqwest::ClientBuilder {
-    let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
-    let tls = rustls::ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .expect("ring speaks TLS")
-        .with_root_certificates(rustls::RootCertStore::empty())
-        .with_no_client_auth();
+    let tls = tls_client(None, None);
     reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy()
 }
 
 pub(crate) async fn get(url: &str, key: Option<&str>) -> Result<Answer, String> {
     Call::new(Method::GET, url, key).send().await
+}
+
+/// The typed client for the nodes at `urls`.
+pub(crate) fn typed_client(urls: &[String], key: &str, timeout: Duration) -> Client {
+    let options = ClientOptions {
+        endpoints: urls.to_vec(),
+        credential: Credential::ApiKey(key.to_owned()),
+        ca_pem: None,
+        timeout,
+    };
+    Client::new(&options).expect("the client can be built")
 }
 
 /// Sends bytes as they are and reads until the other side closes.

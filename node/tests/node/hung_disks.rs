@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use confman_api::cluster::TransferBody;
 use futures::future::join_all;
-use reqwest::Method;
 
+use crate::catch_up::try_write;
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call, get};
+use crate::http::Answer;
 use crate::metrics::metric;
 use crate::pressure::assert_sent_away;
 use crate::process::Process;
@@ -41,34 +41,20 @@ impl HungDisk {
 
 /// Writes `key`; the answer, and how long it took.
 async fn put(cluster: &Cluster, node: u8, key: &str, value: &str) -> (Answer, Duration) {
-    let url = format!("http://{}/api/v1/config/apps/{key}", cluster.http_address(node));
-    let call = Call::new(Method::PUT, url, Some(&cluster.reader_key));
     let began = Instant::now();
-    let answer = call.body("text/plain", value).send().await.expect("an answer");
+    let answer = try_write(cluster, node, key, value).await;
     (answer, began.elapsed())
 }
 
 async fn wait_written(cluster: &Cluster, node: u8, key: &str, value: &str) {
-    eventually(&format!("node {node} writes"), async || {
-        let (answer, _) = put(cluster, node, key, value).await;
-        (answer.status == 200).then_some(()).ok_or(answer.text)
-    })
-    .await;
-}
-
-async fn readiness(cluster: &Cluster, node: u8) -> Answer {
-    let url = format!("http://{}/health/ready", cluster.http_address(node));
-    get(&url, None).await.expect("an answer")
+    let path = format!("/config/apps/{key}");
+    cluster.api(node).put_text(&path, value).until(200, "").await;
 }
 
 /// Waits until clients are sent to the other nodes because of the disk of this one.
 async fn wait_left_out(cluster: &Cluster, node: u8) {
-    eventually(&format!("node {node} is not ready"), async || {
-        let answer = readiness(cluster, node).await;
-        let is_left_out = answer.status == 503 && answer.text.contains("the disk of this node hangs");
-        is_left_out.then_some(()).ok_or(answer.text)
-    })
-    .await;
+    let readiness = cluster.health(node, "/ready");
+    readiness.until(503, "the disk of this node hangs").await;
     for other in (0..3).filter(|other| *other != node) {
         cluster.wait_ready(other).await;
     }
@@ -99,11 +85,8 @@ async fn a_leader_whose_disk_hangs_sends_writes_away_and_then_lets_another_node_
     wait_written(&cluster, other, "colour", "blue").await;
     // The old one cannot even save that it leads no more.
     wait_left_out(&cluster, leader).await;
-    let url = format!(
-        "http://{}/api/v1/config/apps/colour?consistency=linearizable",
-        cluster.http_address(leader)
-    );
-    let read = get(&url, Some(&cluster.reader_key)).await.expect("an answer");
+    let path = "/config/apps/colour?consistency=linearizable";
+    let read = cluster.api(leader).get(path).await;
     assert_eq!(read.status, 503, "it does not know of the last write: {}", read.text);
 
     disk.goes_on().await;
@@ -140,10 +123,10 @@ async fn reads_go_on_when_every_disk_hangs() {
     }
     // It waits for longer than a disk may take.
     let (unknown, _) = put(&cluster, leader, "colour", "green").await;
-    assert_eq!(unknown.status, 504, "{}", unknown.text);
+    unknown.assert_status(504);
     let mut ready = 0;
     for node in 0..3 {
-        ready += usize::from(readiness(&cluster, node).await.status == 200);
+        ready += usize::from(cluster.health(node, "/ready").await.status == 200);
     }
     // One may lack what the others had written when their disks hung.
     assert!(ready >= 2, "only {ready} nodes are ready");

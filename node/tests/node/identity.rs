@@ -3,16 +3,14 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use confman_api::problem::ProblemType;
-use confman_core::identity::{Identity, Issuer, IssuerKeys, SigningAlgorithm};
+use confman_core::identity::{Issuer, IssuerKeys, SigningAlgorithm};
 use confman_core::principal::Principal;
 use confman_node::time::now;
 use ed25519_dalek::{Signer as _, SigningKey};
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call};
-use crate::wait::eventually;
+use crate::http::Api;
 
 const ISSUER: &str = "https://issuer.example.com";
 
@@ -42,86 +40,54 @@ impl Tokens {
         }
     }
 
-    fn token(&self, subject: &str) -> String {
+    /// The API of the first node, called with a token of `subject`.
+    fn api(&self, cluster: &Cluster, subject: &str) -> Api {
         let seconds = now().as_millis() / 1000;
         let header = json!({"alg": "EdDSA", "kid": "k"});
         let claims = json!({"iss": ISSUER, "aud": "confman", "sub": subject, "iat": seconds, "exp": seconds + 600});
         let part = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
         let signed = format!("{}.{}", part(&header), part(&claims));
         let signature = URL_SAFE_NO_PAD.encode(self.0.sign(signed.as_bytes()).to_bytes());
-        format!("{signed}.{signature}")
+        cluster.api(0).with_token(&format!("{signed}.{signature}"))
     }
-}
-
-async fn send(cluster: &Cluster, token: Option<&str>, method: Method, path: &str, body: Option<Value>) -> Answer {
-    let url = format!("http://{}/api/v1{path}", cluster.http_address(0));
-    let mut call = Call::new(method, url, None);
-    if let Some(token) = token {
-        call = call.header("authorization", format!("Bearer {token}"));
-    }
-    if let Some(body) = body {
-        call = call.body("application/json", body.to_string());
-    }
-    call.send().await.expect("an answer")
 }
 
 /// A cluster whose root admins, Ada and Bob, log in with tokens.
 async fn cluster(tokens: &Tokens) -> Cluster {
     let cluster = Cluster::start(Settings::nodes(1));
-    let mut body = cluster.initialise();
-    body.identity = Identity {
-        issuers: vec![tokens.issuer()],
-        ..Identity::default()
-    };
-    body.root_admins = ["user:corp/ada", "user:corp/bob"]
-        .map(|subject| Principal::parse(subject).expect("a subject"))
-        .to_vec();
-    let courier = cluster.courier(0);
-    eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await;
-    cluster.wait_ready(0).await;
-    cluster
+    let admins = ["user:corp/ada", "user:corp/bob"].map(|subject| Principal::parse(subject).expect("a subject"));
+    let ready = cluster.ready(|body| {
+        body.identity.issuers = vec![tokens.issuer()];
+        body.root_admins = admins.to_vec();
+    });
+    ready.await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_admins_together_change_what_can_authenticate_a_person() {
     let tokens = Tokens::new();
     let cluster = cluster(&tokens).await;
-    let (ada, bob) = (tokens.token("ada"), tokens.token("bob"));
+    let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
+    let anonymous = Api::anonymous(cluster.http_address(0));
     let path = "/admin/identity";
-    assert_eq!(send(&cluster, None, Method::GET, "/whoami", None).await.status, 401);
-    let present = send(&cluster, Some(&ada), Method::GET, path, None).await;
-    assert_eq!(present.status, 200, "{}", present.text);
+    anonymous.get("/whoami").await.assert_status(401);
+    let present = ada.get(path).await;
+    present.assert_status(200);
     let mut wanted = present.json();
     wanted["anonymousReads"] = json!(true);
-    let asked = send(&cluster, Some(&ada), Method::PUT, path, Some(wanted.clone())).await;
-    assert_eq!(asked.status, 202, "{}", asked.text);
+    let asked = ada.put(path, &wanted).await;
+    asked.assert_status(202);
     let id = asked.json()["requestId"].as_str().expect("an id").to_owned();
-    assert_eq!(
-        send(&cluster, Some(&ada), Method::GET, path, None).await.json(),
-        present.json(),
-        "not yet"
-    );
+    assert_eq!(ada.get(path).await.json(), present.json(), "not yet");
 
-    let request = send(
-        &cluster,
-        Some(&bob),
-        Method::GET,
-        &format!("/publish-requests/{id}"),
-        None,
-    )
-    .await;
+    let request = bob.get(&format!("/publish-requests/{id}")).await;
     let decision = json!({"digest": request.json()["digest"]});
     let approve = format!("/publish-requests/{id}/approve");
-    let own = send(&cluster, Some(&ada), Method::POST, &approve, Some(decision.clone())).await;
-    assert_eq!(own.problem().kind(), Some(ProblemType::SelfApproval), "{}", own.text);
-    let approved = send(&cluster, Some(&bob), Method::POST, &approve, Some(decision)).await;
-    assert_eq!(approved.status, 200, "{}", approved.text);
-    assert_eq!(
-        send(&cluster, Some(&bob), Method::GET, path, None).await.json(),
-        wanted,
-        "now it is"
-    );
-    let anyone = send(&cluster, None, Method::GET, "/whoami", None).await;
+    let own = ada.post(&approve, &decision).await;
+    own.assert_problem(ProblemType::SelfApproval);
+    bob.post(&approve, decision).await.assert_status(200);
+    assert_eq!(bob.get(path).await.json(), wanted, "now it is");
+    let anyone = anonymous.get("/whoami").await;
     assert_eq!(
         anyone.json()["principal"],
         "user:anonymous/anonymous",
@@ -135,23 +101,22 @@ async fn two_admins_together_change_what_can_authenticate_a_person() {
 async fn an_alias_that_another_admin_agrees_to_makes_two_logins_one_person() {
     let tokens = Tokens::new();
     let cluster = cluster(&tokens).await;
-    let ada = tokens.token("ada");
-    let present = send(&cluster, Some(&ada), Method::GET, "/admin/identity", None).await;
+    let ada = tokens.api(&cluster, "ada");
+    let present = ada.get("/admin/identity").await;
     let mut wanted = present.json();
     wanted["aliases"] = json!({"user:corp/ada-2": "user:corp/ada"});
-    let set = send(&cluster, Some(&ada), Method::PUT, "/admin/identity", Some(wanted)).await;
-    assert_eq!(set.status, 202, "{}", set.text);
-    let second = tokens.token("ada-2");
-    let alone = send(&cluster, Some(&second), Method::GET, "/whoami", None).await.json();
+    let set = ada.put("/admin/identity", wanted).await;
+    set.assert_status(202);
+    let second = tokens.api(&cluster, "ada-2");
+    let alone = second.get("/whoami").await.json();
     assert_eq!(alone["principal"], "user:corp/ada-2", "not before somebody else agreed");
-    let bob = tokens.token("bob");
+    let bob = tokens.api(&cluster, "bob");
     let request = format!("/publish-requests/{}", set.json()["requestId"].as_str().expect("an id"));
-    let asked = send(&cluster, Some(&bob), Method::GET, &request, None).await;
+    let asked = bob.get(&request).await;
     let decision = json!({"digest": asked.json()["digest"]});
     let approve = format!("{request}/approve");
-    let approved = send(&cluster, Some(&bob), Method::POST, &approve, Some(decision)).await;
-    assert_eq!(approved.status, 200, "{}", approved.text);
-    let whoami = send(&cluster, Some(&second), Method::GET, "/whoami", None).await.json();
+    bob.post(&approve, decision).await.assert_status(200);
+    let whoami = second.get("/whoami").await.json();
     assert_eq!(whoami["principal"], "user:corp/ada");
     assert_eq!(whoami["login"], "user:corp/ada-2");
     assert_eq!(
@@ -159,7 +124,6 @@ async fn an_alias_that_another_admin_agrees_to_makes_two_logins_one_person() {
         (&json!("corp"), &json!("bearerToken"))
     );
     assert!(whoami["expiresAt"].is_string(), "{whoami}");
-    let stranger = tokens.token("eve");
-    let refused = send(&cluster, Some(&stranger), Method::GET, "/admin/identity", None).await;
-    assert_eq!(refused.status, 404, "{}", refused.text);
+    let stranger = tokens.api(&cluster, "eve");
+    stranger.get("/admin/identity").await.assert_status(404);
 }

@@ -1,83 +1,36 @@
 //! API keys that the cluster keeps: issued, used within their scope until their end, listed and revoked.
 
-use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::listing::Paging;
 use confman_api::problem::ProblemType;
 use confman_core::ids::Timestamp;
-use confman_node::node::Node;
 use confman_node::time::now;
-use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::http::{Answer, Call};
+use crate::http::{Api, typed_client};
+use crate::writing::Dev;
 
-/// One node in dev mode, and the key with every right.
-struct Dev {
-    folder: tempfile::TempDir,
-    node: Node,
-    admin: String,
+/// A node with `/teams/a` and `/teams/b`, where `key:bot` and `key:teams/a/bot` are editors.
+async fn teams() -> Dev {
+    let dev = Dev::start().await;
+    for path in ["/teams", "/teams/a", "/teams/b"] {
+        let governance = json!({"inherit": true, "roles": {"editor": ["key:bot", "key:teams/a/bot"]}});
+        dev.namespace(path, governance).await;
+    }
+    dev
 }
 
 impl Dev {
-    /// With `/teams/a` and `/teams/b`, where `key:bot` and `key:teams/a/bot` are editors.
-    async fn start() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let admin = confman_node::auth::api_keys::generate("test").expect("randomness is there");
-        let node = confman_node::cli::dev::start(
-            folder.path(),
-            0,
-            &admin,
-            confman_node::tasks::webhooks::Options::default(),
-        );
-        let dev = Self {
-            node: node.await.expect("it starts"),
-            folder,
-            admin,
-        };
-        for path in ["/teams", "/teams/a", "/teams/b"] {
-            let governance = json!({"inherit": true, "roles": {"editor": ["key:bot", "key:teams/a/bot"]}});
-            let body = json!({"path": path, "settings": {"governance": governance}});
-            let created = dev.send(&dev.admin, Method::POST, "/namespaces", body).await;
-            assert_eq!(created.status, 201, "{}", created.text);
-        }
-        dev
-    }
-
-    async fn send(&self, key: &str, method: Method, path: &str, body: Value) -> Answer {
-        let url = format!("http://{}/api/v1{path}", self.node.addresses().http);
-        let call = Call::new(method.clone(), url, Some(key));
-        let call = if method == Method::GET {
-            call
-        } else {
-            call.body("application/json", body.to_string())
-        };
-        call.send().await.expect("an answer")
-    }
-
-    async fn get(&self, key: &str, path: &str) -> Answer {
-        self.send(key, Method::GET, path, Value::Null).await
-    }
-
-    /// What a person of dev mode sends as `Authorization`.
-    fn token(&self, name: &str) -> String {
+    /// The API as a person of dev mode calls it.
+    fn person(&self, name: &str) -> Api {
         let people = confman_node::cli::dev::People::of(self.folder.path()).expect("the people are there");
-        format!("Bearer {}", people.token(name))
-    }
-
-    async fn call(&self, authorization: &str, path: &str, body: Value) -> Answer {
-        let url = format!("http://{}/api/v1{path}", self.node.addresses().http);
-        let call = Call::new(Method::POST, url, None).header("authorization", authorization);
-        call.body("application/json", body.to_string())
-            .send()
-            .await
-            .expect("an answer")
+        self.api.with_token(&people.token(name))
     }
 
     /// The text of a new key.
     async fn issue(&self, name: &str, scope: Value, expires_at: Option<Timestamp>) -> String {
         let body = json!({"name": name, "environment": "test", "scope": scope, "expiresAt": expires_at});
-        let issued = self.send(&self.admin, Method::POST, "/keys", body).await;
-        assert_eq!(issued.status, 201, "{}", issued.text);
+        let issued = self.api.post("/keys", body).await;
+        issued.assert_status(201);
         assert_eq!(issued.header("cache-control"), "no-store");
         assert_eq!(issued.header("location"), format!("/api/v1/keys/{name}"));
         assert_eq!(issued.json()["principal"], format!("key:{name}"));
@@ -87,28 +40,26 @@ impl Dev {
     /// The key of an admin of `/shop`, which it makes, and of nothing else.
     async fn lead_of_shop(&self) -> String {
         let governance = json!({"inherit": true, "roles": {"admin": ["key:shop/lead"]}});
-        let body = json!({"path": "/shop", "settings": {"governance": governance}});
-        let created = self.send(&self.admin, Method::POST, "/namespaces", body).await;
-        assert_eq!(created.status, 201, "{}", created.text);
+        self.namespace("/shop", governance).await;
         self.issue("shop/lead", json!({"namespace": "/shop"}), None).await
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_issued_key_works_within_its_scope_and_nowhere_else() {
-    let dev = Dev::start().await;
+    let dev = teams().await;
     let key = dev.issue("teams/a/bot", json!({"namespace": "/teams/a"}), None).await;
+    let bot = dev.api.with_key(&key);
     assert!(key.starts_with("confman_test_"), "{key}");
     let draft = |path: &str| format!("/drafts{path}/colour");
-    let inside = dev.send(&key, Method::PUT, &draft("/teams/a"), json!("blue")).await;
-    assert_eq!(inside.status, 200, "{}", inside.text);
+    bot.put(&draft("/teams/a"), "blue").await.assert_status(200);
     for outside in ["/teams", "/teams/b"] {
-        let refused = dev.send(&key, Method::PUT, &draft(outside), json!("blue")).await;
+        let refused = bot.put(&draft(outside), "blue").await;
         assert_eq!(refused.status, 404, "{outside}: {}", refused.text);
-        let hidden = dev.get(&key, &format!("/config{outside}")).await;
+        let hidden = bot.get(&format!("/config{outside}")).await;
         assert_eq!(hidden.status, 404, "{outside}: {}", hidden.text);
     }
-    let whoami = dev.get(&key, "/whoami").await.json();
+    let whoami = bot.get("/whoami").await.json();
     assert_eq!(whoami["principal"], "key:teams/a/bot");
     assert_eq!(whoami["credential"], "apiKey");
     assert_eq!(whoami["scope"]["namespace"], "/teams/a");
@@ -117,52 +68,38 @@ async fn an_issued_key_works_within_its_scope_and_nowhere_else() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_key_for_reading_writes_nothing_whatever_its_roles_allow() {
-    let dev = Dev::start().await;
+    let dev = teams().await;
     let key = dev.issue("bot", json!({"readOnly": true}), None).await;
-    let read = dev.get(&key, "/config/teams/a").await;
-    assert_eq!(read.status, 200, "{}", read.text);
-    let refused = dev
-        .send(&key, Method::PUT, "/drafts/teams/a/colour", json!("blue"))
-        .await;
-    assert_eq!(
-        refused.problem().kind(),
-        Some(ProblemType::Forbidden),
-        "{}",
-        refused.text
-    );
+    let bot = dev.api.with_key(&key);
+    bot.get("/config/teams/a").await.assert_status(200);
+    let refused = bot.put("/drafts/teams/a/colour", "blue").await;
+    refused.assert_problem(ProblemType::Forbidden);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_key_ends_when_it_was_said_to() {
-    let dev = Dev::start().await;
+    let dev = teams().await;
     let end = Timestamp::from_millis(now().as_millis() + 4_000);
     let key = dev.issue("bot", json!({}), Some(end)).await;
-    let before = dev.get(&key, "/whoami").await;
-    assert_eq!(before.status, 200, "{}", before.text);
+    let bot = dev.api.with_key(&key);
+    let before = bot.get("/whoami").await;
+    before.assert_status(200);
     assert_eq!(before.json()["expiresAt"], json!(end));
-    let ended = crate::wait::eventually("the key ends", async || {
-        let answer = dev.get(&key, "/whoami").await;
-        (answer.status == 401).then_some(answer).ok_or("not yet")
-    })
-    .await;
+    let ended = bot.get("/whoami").until(401, "").await;
     assert!(ended.problem().detail.contains("expired"), "{}", ended.text);
     let body = json!({"name": "late", "environment": "test", "expiresAt": end});
-    let late = dev.send(&dev.admin, Method::POST, "/keys", body).await;
-    assert_eq!(late.problem().field.as_deref(), Some("expiresAt"), "{}", late.text);
+    dev.api.post("/keys", body).await.assert_field("expiresAt");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_listed_without_their_hashes_and_revoked_for_good() {
-    let dev = Dev::start().await;
+    let dev = teams().await;
     let key = dev.issue("teams/a/bot", json!({"namespace": "/teams/a"}), None).await;
+    let bot = dev.api.with_key(&key);
     dev.issue("other", json!({}), None).await;
-    assert_eq!(
-        dev.get(&key, "/keys").await.status,
-        404,
-        "an editor administers nothing"
-    );
-    assert_eq!(dev.get(&key, "/whoami").await.status, 200);
-    let listed = dev.get(&dev.admin, "/keys").await;
+    assert_eq!(bot.get("/keys").await.status, 404, "an editor administers nothing");
+    bot.get("/whoami").await.assert_status(200);
+    let listed = dev.api.get("/keys").await;
     let names = listed.of_items("name");
     assert_eq!(names, ["other", "teams/a/bot"]);
     assert!(listed.json()["items"][1]["lastUsedAt"].is_string(), "{}", listed.text);
@@ -175,7 +112,7 @@ async fn keys_are_listed_without_their_hashes_and_revoked_for_good() {
 
     for taken in ["other", "dev"] {
         let body = json!({"name": taken, "environment": "test"});
-        let again = dev.send(&dev.admin, Method::POST, "/keys", body).await;
+        let again = dev.api.post("/keys", body).await;
         assert_eq!(
             again.problem().kind(),
             Some(ProblemType::Conflict),
@@ -184,16 +121,10 @@ async fn keys_are_listed_without_their_hashes_and_revoked_for_good() {
         );
     }
     let url = format!("http://{}", dev.node.addresses().http);
-    let client = Client::new(&ClientOptions {
-        endpoints: vec![url],
-        credential: Credential::ApiKey(dev.admin.clone()),
-        ca_pem: None,
-        timeout: std::time::Duration::from_mins(1),
-    });
-    let client = client.expect("a client");
+    let client = typed_client(&[url], &dev.key, std::time::Duration::from_mins(1));
     client.revoke_key("teams/a/bot").await.expect("it is revoked");
-    let refused = dev.get(&key, "/whoami").await;
-    assert_eq!(refused.status, 401, "{}", refused.text);
+    let refused = bot.get("/whoami").await;
+    refused.assert_status(401);
     assert!(refused.problem().detail.contains("revoked"), "{}", refused.text);
     let page = client.issued_keys(&Paging::default()).await.expect("a page");
     let bot = page
@@ -213,16 +144,17 @@ async fn keys_are_listed_without_their_hashes_and_revoked_for_good() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_waits_with_a_key_that_is_revoked_learns_nothing_more() {
-    let dev = Dev::start().await;
-    let put = |value: &'static str| dev.send(&dev.admin, Method::PUT, "/config/teams/a/colour", json!(value));
+    let dev = teams().await;
+    let put = |value: &'static str| dev.api.put("/config/teams/a/colour", value);
     let written = put("blue").await;
-    assert_eq!(written.status, 200, "{}", written.text);
+    written.assert_status(200);
     let key = dev.issue("teams/a/bot", json!({"namespace": "/teams/a"}), None).await;
+    let bot = dev.api.with_key(&key);
     let path = format!(
         "/config/teams/a/colour?wait=30s&index={}",
         written.header("confman-index")
     );
-    let waiting = dev.get(&key, &path);
+    let waiting = bot.get(&path);
     let revoking = async {
         crate::wait::eventually("it waits", async || {
             let metrics = crate::http::get(&format!("http://{}/metrics", dev.node.addresses().metrics), None).await;
@@ -231,47 +163,44 @@ async fn whoever_waits_with_a_key_that_is_revoked_learns_nothing_more() {
             waits.then_some(()).ok_or("nobody waits")
         })
         .await;
-        let revoked = dev
-            .send(&dev.admin, Method::DELETE, "/keys/teams/a/bot", json!({}))
-            .await;
+        let revoked = dev.api.delete("/keys/teams/a/bot").json(json!({})).await;
         assert!((200..300).contains(&revoked.status), "{}", revoked.text);
         put("red").await
     };
     let (answer, _) = tokio::join!(waiting, revoking);
-    assert_eq!(answer.status, 401, "{}", answer.text);
+    answer.assert_status(401);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_of_keys_tell_of_no_key_that_the_caller_does_not_administer() {
-    let dev = Dev::start().await;
+    let dev = teams().await;
     let lead = dev.lead_of_shop().await;
     dev.issue("other", json!({}), None).await;
-    let page = dev.get(&lead, "/keys?limit=1").await;
+    let page = dev.api.with_key(&lead).get("/keys?limit=1").await;
     let names = page.of_items("name");
     assert_eq!(names, ["shop/lead"], "{}", page.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_schema_that_the_caller_may_not_read_can_be_neither_tried_nor_bound() {
-    let dev = Dev::start().await;
+    let dev = teams().await;
     let schema = json!({"properties": {"colour": {"const": "what only /teams/b knows"}}});
-    let stored = dev.send(&dev.admin, Method::PUT, "/schemas/teams/b", schema).await;
-    assert_eq!(stored.status, 200, "{}", stored.text);
+    dev.api.put("/schemas/teams/b", schema).await.assert_status(200);
     let lead = dev.lead_of_shop().await;
     let binding = json!({"schema": {"stored": {"path": "/teams/b", "revision": 1}}});
     for path in ["/namespaces/shop:schema?dryRun=true", "/namespaces/shop:schema"] {
-        let refused = dev.send(&lead, Method::PUT, path, binding.clone()).await;
+        let refused = dev.api.with_key(&lead).put(path, binding.clone()).await;
         assert_eq!(refused.status, 404, "{path}: {}", refused.text);
     }
-    let tried = dev.send(&dev.admin, Method::PUT, "/namespaces/shop:schema?dryRun=true", binding);
+    let tried = dev.api.put("/namespaces/shop:schema?dryRun=true", binding);
     assert_eq!(tried.await.status, 200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_issues_lists_and_revokes_keys_and_says_why_it_cannot() {
-    let dev = Dev::start().await;
+    let dev = teams().await;
     let file = dev.folder.path().join("admin");
-    std::fs::write(&file, format!("{}\n", dev.admin)).expect("the file can be written");
+    std::fs::write(&file, format!("{}\n", dev.key)).expect("the file can be written");
     let url = format!("http://{}", dev.node.addresses().http);
     let keys = async |arguments: &[&str]| {
         let mut command = tokio::process::Command::new(crate::process::PROGRAM);
@@ -292,8 +221,8 @@ async fn the_command_issues_lists_and_revokes_keys_and_says_why_it_cannot() {
     ];
     let (issued, key, errors) = keys(&issue).await;
     assert!(issued, "{errors}");
-    let read = dev.get(key.trim(), "/config/teams/a").await;
-    assert_eq!(read.status, 200, "{}", read.text);
+    let read = dev.api.with_key(key.trim()).get("/config/teams/a").await;
+    read.assert_status(200);
     let (_, listed, _) = keys(&["list"]).await;
     assert_eq!(listed, "teams/a/bot\t/teams/a\tread\tforever\n");
 
@@ -301,7 +230,7 @@ async fn the_command_issues_lists_and_revokes_keys_and_says_why_it_cannot() {
     assert!(!again && errors.contains("teams/a/bot"), "{errors}");
     let (revoked, _, errors) = keys(&["revoke", "teams/a/bot"]).await;
     assert!(revoked, "{errors}");
-    assert_eq!(dev.get(key.trim(), "/whoami").await.status, 401);
+    dev.api.with_key(key.trim()).get("/whoami").await.assert_status(401);
     let (_, listed, _) = keys(&["list"]).await;
     assert!(listed.contains("revoked"), "{listed}");
     std::fs::write(&file, &key).expect("the file can be written");
@@ -311,63 +240,41 @@ async fn the_command_issues_lists_and_revokes_keys_and_says_why_it_cannot() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_call_says_and_nobody_honours_is_refused_and_not_passed_over() {
-    let dev = Dev::start().await;
-    let age = dev.get(&dev.admin, "/config/teams/a?maxAge=5s").await;
+    let dev = teams().await;
+    let age = dev.api.get("/config/teams/a?maxAge=5s").await;
     assert_eq!(age.status, 200, "a node that is alone is never behind: {}", age.text);
-    let url = |path: &str| format!("http://{}/api/v1{path}", dev.node.addresses().http);
-    let write = |method, path: &str| Call::new(method, url(path), Some(&dev.admin));
 
-    let by_order = write(Method::POST, "/namespaces").body("application/json", r#"["/teams/c",[]]"#);
-    let by_order = by_order.send().await.expect("an answer");
-    assert_eq!(
-        by_order.problem().kind(),
-        Some(ProblemType::InvalidBody),
-        "{}",
-        by_order.text
-    );
-    let conditional = write(Method::POST, "/rollback/teams/a/colour").header("if-match", "\"1\"");
-    let conditional = conditional.body("application/json", r#"{"toVersion":1}"#);
-    let conditional = conditional.send().await.expect("an answer");
-    assert_eq!(
-        conditional.problem().field.as_deref(),
-        Some("If-Match"),
-        "{}",
-        conditional.text
-    );
-    let twice = write(Method::PUT, "/config/teams/a/colour").body("application/json", "1");
-    let twice = twice.header("idempotency-key", "one").header("idempotency-key", "two");
-    let twice = twice.send().await.expect("an answer");
-    assert_eq!(
-        twice.problem().field.as_deref(),
-        Some("Idempotency-Key"),
-        "{}",
-        twice.text
-    );
+    let by_order = dev.api.post("/namespaces", json!(["/teams/c", []])).await;
+    by_order.assert_problem(ProblemType::InvalidBody);
+    let conditional = dev.api.post("/rollback/teams/a/colour", json!({"toVersion": 1}));
+    conditional.header("if-match", "\"1\"").await.assert_field("If-Match");
+    let twice = dev
+        .api
+        .put("/config/teams/a/colour", 1)
+        .header("idempotency-key", "one");
+    let twice = twice.header("idempotency-key", "two").await;
+    twice.assert_field("Idempotency-Key");
 
-    for (body, status) in [("1", 200), ("1", 200), ("2", 409)] {
-        let call = write(Method::PUT, "/config/teams/a/colour").header("idempotency-key", "same");
-        let answer = call.body("application/json", body).send().await.expect("an answer");
-        assert_eq!(answer.status, status, "{}", answer.text);
+    for (body, status) in [(1, 200), (1, 200), (2, 409)] {
+        let call = dev.api.put("/config/teams/a/colour", body);
+        let answer = call.header("idempotency-key", "same").await;
+        answer.assert_status(status);
         if status == 409 {
-            assert_eq!(answer.problem().kind(), Some(ProblemType::IdempotencyKeyReused));
+            answer.assert_problem(ProblemType::IdempotencyKeyReused);
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_approves_what_was_overtaken_is_told_so_and_how_to_ask_again() {
-    let dev = Dev::start().await;
+    let dev = teams().await;
     let governance = json!({"inherit": true, "roles": {"editor": ["key:bot"]}, "workflow": {"requireApproval": true, "minApprovers": 1}});
-    let reviewed = json!({"path": "/shop", "settings": {"governance": governance}});
-    assert_eq!(
-        dev.send(&dev.admin, Method::POST, "/namespaces", reviewed).await.status,
-        201
-    );
-    let [ada, bob] = ["ada", "bob"].map(|name| dev.token(name));
+    dev.namespace("/shop", governance).await;
+    let [ada, bob] = ["ada", "bob"].map(|name| dev.person(name));
     let ask = json!({"namespace": "/shop", "key": "colour", "value": null});
     let (first, second) = (
-        dev.call(&ada, "/publish-requests", ask.clone()).await,
-        dev.call(&ada, "/publish-requests", ask).await,
+        ada.post("/publish-requests", ask.clone()).await,
+        ada.post("/publish-requests", ask).await,
     );
     assert_eq!(
         (first.status, second.status),
@@ -378,16 +285,12 @@ async fn who_approves_what_was_overtaken_is_told_so_and_how_to_ask_again() {
     );
     let approve = async |request: &Value| {
         let path = format!("/publish-requests/{}/approve", request["id"].as_str().expect("an id"));
-        dev.call(&bob, &path, json!({"digest": request["digest"]})).await
+        bob.post(&path, json!({"digest": request["digest"]})).await
     };
     assert_eq!(approve(&first.json()).await.json()["state"], "Published");
     let overtaken = approve(&second.json()).await;
-    assert_eq!(
-        (overtaken.status, overtaken.problem().kind()),
-        (409, Some(ProblemType::Superseded)),
-        "{}",
-        overtaken.text
-    );
+    overtaken.assert_status(409);
+    overtaken.assert_problem(ProblemType::Superseded);
     assert!(
         overtaken.problem().detail.contains("ask again for colour"),
         "{}",

@@ -2,34 +2,28 @@
 
 use confman_api::problem::ProblemType;
 use confman_node::auth::api_keys::generate;
-use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call};
+use crate::http::{Api, Call};
 
-async fn whoami(cluster: &Cluster, key: Option<&str>, authorization: Option<&str>) -> Answer {
-    let url = format!("http://{}/api/v1/whoami", cluster.http_address(0));
-    let call = Call::new(Method::GET, url, key);
-    let call = match authorization {
-        Some(text) => call.header("authorization", text),
-        None => call,
-    };
-    call.send().await.expect("an answer")
+fn whoami(cluster: &Cluster, key: &str) -> Call {
+    cluster.api(0).with_key(key).get("/whoami")
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_carries_one_credential_and_a_bad_one_is_named() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     let key = cluster.reader_key.as_str();
-    assert_eq!(whoami(&cluster, Some(key), None).await.status, 200);
-    let both = whoami(&cluster, Some(key), Some("Bearer a.b.c")).await;
-    assert_eq!(both.status, 401, "{}", both.text);
+    assert_eq!(whoami(&cluster, key).await.status, 200);
+    let both = whoami(&cluster, key).header("authorization", "Bearer a.b.c").await;
+    both.assert_status(401);
     assert!(both.problem().detail.contains("exactly one"), "{}", both.text);
     // {"alg":"ES256"} and {"iss":"https://stranger"} with a signature of nothing.
     let token = "Bearer eyJhbGciOiJFUzI1NiJ9.eyJpc3MiOiJodHRwczovL3N0cmFuZ2VyIn0.AAAA";
     let huge = format!("Bearer {}", "a".repeat(13_000));
+    let anonymous = Api::anonymous(cluster.http_address(0));
     for bad in [token, "Bearer", "Bearer nonsense", "Basic dTpw", huge.as_str()] {
-        let answer = whoami(&cluster, None, Some(bad)).await;
+        let answer = anonymous.get("/whoami").header("authorization", bad).await;
         assert_eq!(answer.status, 401, "{bad:.40}: {}", answer.text);
         assert_eq!(answer.problem().field.as_deref(), Some("Authorization"), "{bad:.40}");
         assert!(answer.header("www-authenticate").contains("Bearer"), "{bad:.40}");
@@ -44,27 +38,18 @@ async fn guessing_is_slowed_while_a_key_in_use_goes_on() {
     };
     let cluster = Cluster::running(settings).await;
     let key = cluster.reader_key.as_str();
-    assert_eq!(whoami(&cluster, Some(key), None).await.status, 200);
+    assert_eq!(whoami(&cluster, key).await.status, 200);
     let guess = async || {
         let guessed = generate("test").expect("randomness is there");
-        whoami(&cluster, Some(&guessed), None).await
+        whoami(&cluster, &guessed).await
     };
     let slowed = crate::wait::eventually("the address is slowed", async || {
         let answer = guess().await;
         (answer.status == 429).then_some(answer).ok_or("not yet")
     })
     .await;
-    assert_eq!(
-        slowed.problem().kind(),
-        Some(ProblemType::RateLimited),
-        "{}",
-        slowed.text
-    );
+    slowed.assert_problem(ProblemType::RateLimited);
     let seconds: u64 = slowed.header("retry-after").parse().expect("a number of seconds");
     assert!((1..=3).contains(&seconds), "{seconds}");
-    assert_eq!(
-        whoami(&cluster, Some(key), None).await.status,
-        200,
-        "who is in stays in"
-    );
+    assert_eq!(whoami(&cluster, key).await.status, 200, "who is in stays in");
 }

@@ -27,7 +27,7 @@ async fn a_json_log_names_the_callers_id_and_never_a_credential() {
     let mut traces = Vec::new();
     for (id, key, status) in [("order-17", welcome.key.as_str(), 200), ("order-18", wrong_key, 401)] {
         let call = Call::new(Method::PUT, url.clone(), Some(key)).header("x-correlation-id", id);
-        let answer = call.body("text/plain", value).send().await.expect("an answer");
+        let answer = call.body("text/plain", value).await;
         assert_eq!((answer.status, answer.header("x-correlation-id")), (status, id));
         traces.push(answer.header("traceparent")[3..35].to_owned());
     }
@@ -64,7 +64,7 @@ async fn answers_without_a_route_carry_the_callers_id_and_bad_ids_are_replaced()
     let welcome = read_welcome(&mut process);
     for (method, path, status) in [(Method::GET, "/nothing", 404), (Method::DELETE, "/health", 405)] {
         let call = Call::new(method, format!("{}{path}", welcome.url), None).header("x-correlation-id", "order-19");
-        let answer = call.send().await.expect("an answer");
+        let answer = call.await;
         assert_eq!((answer.status, answer.header("x-correlation-id")), (status, "order-19"));
     }
     let address = welcome.url.trim_start_matches("http://");

@@ -7,27 +7,23 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use confman_api::cluster::{ClusterStatusView, MembershipBody, MembershipState, MembershipView, TransferBody};
 use confman_api::internal::MemberRole;
 use confman_api::problem::ProblemType;
-use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call};
+use crate::http::Answer;
 use crate::status::{at, running};
 use crate::wait::eventually;
 use crate::workflow::reader;
 
+const MEMBERSHIP: &str = "/admin/membership";
+
 pub(crate) async fn post(cluster: &Cluster, node: u8, path: &str, body: &Value) -> Answer {
-    let url = format!("http://{}/api/v1{path}", cluster.http_address(node));
-    let call = Call::new(Method::POST, url, Some(&cluster.reader_key));
-    let call = call.body("application/json", body.to_string());
-    call.send().await.expect("an answer")
+    cluster.api(node).post(path, body).await
 }
 
 pub(crate) async fn put(cluster: &Cluster, node: u8, key: &str) -> Answer {
-    let url = format!("http://{}/api/v1/config/{key}", cluster.http_address(node));
-    let call = Call::new(Method::PUT, url, Some(&cluster.reader_key));
-    call.body("application/json", "1").send().await.expect("an answer")
+    cluster.api(node).put(&format!("/config/{key}"), 1).await
 }
 
 pub(crate) async fn status(cluster: &Cluster, node: u8) -> ClusterStatusView {
@@ -41,26 +37,25 @@ async fn id_of(cluster: &Cluster, asked: u8, node: u8) -> String {
 }
 
 /// Starts `node` and asks `asked` for it to be a member until it votes.
-async fn join(cluster: &mut Cluster, asked: u8, node: u8) {
+pub(crate) async fn join(cluster: &mut Cluster, asked: u8, node: u8) {
     cluster.start_node(node);
     let body = json!({"add": cluster.peer_address(node)});
-    let cluster = &*cluster;
-    eventually(&format!("node {node} votes"), async || {
-        let answer = post(cluster, asked, "/admin/membership", &body).await;
-        match (answer.status, &answer.text) {
-            (200, _) => Ok(()),
-            (_, text) => Err(text.clone()),
-        }
-    })
-    .await;
+    cluster.api(asked).post(MEMBERSHIP, body).until(200, "").await;
     cluster.wait_ready(node).await;
+}
+
+/// Asks for `node` to be a member until it is told to come back with an empty volume.
+async fn wait_refused(cluster: &Cluster, node: u8) {
+    let body = json!({"add": cluster.peer_address(node)});
+    let joining = cluster.api(0).post(MEMBERSHIP, body);
+    joining.until(409, "empty its data folder").await;
 }
 
 async fn leave(cluster: &mut Cluster, asked: u8, node: u8) {
     let id = id_of(cluster, asked, node).await;
     let body = json!({"remove": id});
-    let answer = post(cluster, asked, "/admin/membership", &body).await;
-    assert_eq!(answer.status, 200, "{}", answer.text);
+    let answer = post(cluster, asked, MEMBERSHIP, &body).await;
+    answer.assert_status(200);
     let view: MembershipView = serde_json::from_value(answer.json()).expect("the view");
     assert_eq!((view.node_id, view.state), (id, MembershipState::Removed));
     cluster.kill(node);
@@ -75,20 +70,19 @@ pub(crate) struct Writer {
 impl Writer {
     pub(crate) fn start(cluster: &Cluster) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
-        let addresses: Vec<_> = cluster.running_nodes().map(|node| cluster.http_address(node)).collect();
-        let (key, stopped) = (cluster.reader_key.clone(), Arc::clone(&stop));
+        let apis: Vec<_> = cluster.running_nodes().map(|node| cluster.api(node)).collect();
+        let stopped = Arc::clone(&stop);
         let task = tokio::spawn(async move {
             let mut acknowledged = 0;
-            let mut addresses = addresses.iter().cycle();
-            let mut address = addresses.next().expect("a node runs");
+            let mut apis = apis.iter().cycle();
+            let mut api = apis.next().expect("a node runs");
             while !stopped.load(Ordering::Relaxed) {
-                let url = format!("http://{address}/api/v1/config/key-{acknowledged}");
-                let call = Call::new(Method::PUT, url, Some(&key)).body("application/json", "1");
+                let call = api.put(&format!("/config/key-{acknowledged}"), 1);
                 // A write without a verdict is sent again, under the same name.
                 if call.send().await.is_ok_and(|answer| answer.status == 200) {
                     acknowledged += 1;
                 } else {
-                    address = addresses.next().expect("it begins anew");
+                    api = apis.next().expect("it begins anew");
                 }
             }
             acknowledged
@@ -104,12 +98,8 @@ impl Writer {
 
 pub(crate) async fn assert_reads(cluster: &Cluster, node: u8, keys: usize) {
     for key in 0..keys {
-        let url = format!(
-            "http://{}/api/v1/config/key-{key}?consistency=linearizable",
-            cluster.http_address(node)
-        );
-        let answer = Call::new(Method::GET, url, Some(&cluster.reader_key)).send().await;
-        let answer = answer.expect("an answer");
+        let path = format!("/config/key-{key}?consistency=linearizable");
+        let answer = cluster.api(node).get(&path).await;
         assert_eq!(answer.status, 200, "key-{key} on node {node}: {}", answer.text);
         assert_eq!(answer.json()["value"], 1, "key-{key} on node {node}");
     }
@@ -135,13 +125,7 @@ async fn a_cluster_grows_to_five_shrinks_to_one_and_grows_again_while_writes_go_
 
     // What a removed member still has may not come back.
     cluster.start_node(1);
-    let body = json!({"add": cluster.peer_address(1)});
-    eventually("the old volume is refused", async || {
-        let answer = post(&cluster, 0, "/admin/membership", &body).await;
-        let is_refused = answer.status == 409 && answer.text.contains("empty its data folder");
-        is_refused.then_some(()).ok_or(answer.text)
-    })
-    .await;
+    wait_refused(&cluster, 1).await;
     cluster.lose_volume(1);
     join(&mut cluster, 0, 1).await;
     std::fs::remove_dir_all(cluster.data_folder(2)).expect("the folder was there");
@@ -194,7 +178,6 @@ async fn the_operator_lets_members_come_lead_and_go() {
 async fn a_removed_member_never_joins_again_though_its_volume_forgot_that_it_was_one() {
     let mut cluster = running(Settings::nodes(1).with_spares(1).direct_writes()).await;
     cluster.start_node(1);
-    let address = cluster.peer_address(1);
     eventually("the spare node answers", async || cluster.status(1).await).await;
     cluster.kill(1);
     let (volume, copy) = (cluster.data_folder(1), cluster.path("copy"));
@@ -208,14 +191,8 @@ async fn a_removed_member_never_joins_again_though_its_volume_forgot_that_it_was
     cluster.start_node(1);
     // Nor after a restart of those who removed it.
     cluster.kill(0);
-    cluster.start_node(0);
-    cluster.wait_ready(0).await;
-    eventually("the old id is refused", async || {
-        let answer = post(&cluster, 0, "/admin/membership", &json!({"add": address})).await;
-        let is_refused = answer.status == 409 && answer.text.contains("empty its data folder");
-        is_refused.then_some(()).ok_or((answer.status, answer.text))
-    })
-    .await;
+    cluster.start_ready(0).await;
+    wait_refused(&cluster, 1).await;
     assert_eq!(status(&cluster, 0).await.members.len(), 1);
     cluster.lose_volume(1);
     join(&mut cluster, 0, 1).await;
@@ -240,17 +217,10 @@ async fn a_member_that_lost_its_volume_comes_back_under_another_id_by_itself() {
     cluster.wait_ready(2).await;
     // It starts again with the snapshot that it was given.
     cluster.kill(2);
-    cluster.start_node(2);
-    cluster.wait_ready(2).await;
+    cluster.start_ready(2).await;
     // Its vote counts: without the other one writes still go on.
     cluster.kill(1);
-    let url = format!("http://{}/api/v1/config/after", cluster.http_address(2));
-    let write = || Call::new(Method::PUT, url.clone(), Some(&cluster.reader_key)).body("application/json", "1");
-    eventually("the new member votes", async || {
-        let answer = write().send().await?;
-        (answer.status == 200).then_some(()).ok_or(answer.text)
-    })
-    .await;
+    cluster.api(2).put("/config/after", 1).until(200, "").await;
     let written = writer.stop().await;
     assert_reads(&cluster, 2, written).await;
 }
@@ -258,7 +228,7 @@ async fn a_member_that_lost_its_volume_comes_back_under_another_id_by_itself() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_that_would_not_end_or_names_nobody_is_refused_with_the_reason() {
     let mut cluster = running(Settings::nodes(3).direct_writes()).await;
-    let refused = async |body: Value| post(&cluster, 0, "/admin/membership", &body).await.problem();
+    let refused = async |body: Value| post(&cluster, 0, MEMBERSHIP, &body).await.problem();
     let nobody = refused(json!({"add": "127.0.0.1:1"})).await;
     assert_eq!(nobody.kind(), Some(ProblemType::Conflict));
     assert!(nobody.detail.contains("127.0.0.1:1 cannot join"), "{}", nobody.detail);
@@ -278,16 +248,10 @@ async fn a_change_that_would_not_end_or_names_nobody_is_refused_with_the_reason(
         refused(json!({"remove": "17"})).await.kind(),
         Some(ProblemType::NotFound)
     );
-    let member = post(
-        &cluster,
-        1,
-        "/admin/membership",
-        &json!({"add": cluster.peer_address(2)}),
-    )
-    .await;
+    let member = post(&cluster, 1, MEMBERSHIP, &json!({"add": cluster.peer_address(2)})).await;
     assert_eq!((member.status, member.json()["state"].clone()), (200, json!("voter")));
     let unknown = post(&cluster, 0, "/admin/transfer-leader", &json!({"to": "17"})).await;
-    assert_eq!(unknown.problem().kind(), Some(ProblemType::NotFound));
+    unknown.assert_problem(ProblemType::NotFound);
 
     let leader = cluster.leader().await;
     let [dead, other] = [0, 1, 2]
@@ -303,7 +267,7 @@ async fn a_change_that_would_not_end_or_names_nobody_is_refused_with_the_reason(
     );
     cluster.kill(dead);
     // At once: that it answered a moment ago says nothing.
-    let given_away = post(&cluster, leader, "/admin/membership", &json!({"remove": other})).await;
+    let given_away = post(&cluster, leader, MEMBERSHIP, &json!({"remove": other})).await;
     let problem = given_away.problem();
     assert_eq!(problem.kind(), Some(ProblemType::Conflict), "{}", problem.detail);
     assert!(
@@ -322,7 +286,7 @@ async fn a_change_that_would_not_end_or_names_nobody_is_refused_with_the_reason(
 async fn a_snapshot_is_taken_when_an_admin_asks() {
     let cluster = running(Settings::nodes(1)).await;
     let taken = post(&cluster, 0, "/admin/snapshot", &json!({})).await;
-    assert_eq!(taken.status, 200, "{}", taken.text);
+    taken.assert_status(200);
     let index = taken.json()["snapshotIndex"].as_u64().expect("an index");
     let status = status(&cluster, 0).await;
     let report = status.members[0].report.as_ref().expect("it answers");

@@ -7,10 +7,10 @@ use confman_api::problem::ProblemType;
 use confman_api::routes::ROUTES;
 use confman_core::access::Role;
 use confman_node::telemetry::metrics::{CONTENT_TYPE, Metrics};
-use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call, get};
+use crate::http::{Answer, get};
+use crate::wait::eventually;
 use crate::workflow::APPS;
 
 /// The value of the metric `name` on node `index`.
@@ -18,6 +18,15 @@ pub(crate) async fn metric(cluster: &Cluster, index: u8, name: &str) -> Result<u
     let text = scrape(cluster, index).await?.text;
     let value = value(&text, name).ok_or(format!("no {name}"))?;
     value.parse().map_err(|error| format!("{name} {value}: {error}"))
+}
+
+/// Waits until the value of that metric is as wanted.
+pub(crate) async fn wait_metric(cluster: &Cluster, index: u8, name: &str, is_wanted: impl Fn(u64) -> bool) {
+    eventually(&format!("{name} is as wanted"), async || {
+        let value = metric(cluster, index, name).await?;
+        is_wanted(value).then_some(()).ok_or(value.to_string())
+    })
+    .await;
 }
 
 pub(crate) async fn scrape(cluster: &Cluster, index: u8) -> Result<Answer, String> {
@@ -34,23 +43,16 @@ fn value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
 
 /// Writes, a refused write, problems, and requests without a route; all of them name a canary.
 async fn make_traffic(cluster: &Cluster) {
-    let roles = [(Role::Publisher, "key:reader")];
-    let body = cluster.stamper.declare(APPS, "/canary-path", &roles, None);
-    let declared = cluster.courier(0).declare_namespace(&body).await;
-    declared.expect("root may declare a namespace");
+    cluster
+        .declare(APPS, "/canary-path", &[(Role::Publisher, "key:reader")])
+        .await;
     let url = |path: &str| format!("http://{}{path}", cluster.http_address(0));
-    let config = url("/api/v1/config/canary-path/canary-key");
-    for (headers, expected) in [
-        (None, 200),
-        (Some(("if-match", format!("\"sha256:{}\"", "0".repeat(64)))), 412),
-    ] {
-        let mut call = Call::new(Method::PUT, &config, Some(&cluster.reader_key));
-        if let Some((name, value)) = headers {
-            call = call.header(name, value);
-        }
-        let answer = call.body("text/plain", "canary-value").send().await.expect("an answer");
-        assert_eq!(answer.status, expected, "{}", answer.text);
-    }
+    let write = cluster
+        .api(0)
+        .put_text("/config/canary-path/canary-key", "canary-value");
+    write.clone().await.assert_status(200);
+    let other = format!("\"sha256:{}\"", "0".repeat(64));
+    write.header("if-match", other).await.assert_status(412);
     for path in [
         "/api/v1/config/canary-path/none",
         "/canary-route",
@@ -115,10 +117,8 @@ async fn a_running_node_shows_every_metric_and_no_label_is_unbounded() {
 async fn waiting_for_a_change_is_no_latency() {
     let cluster = crate::catch_up::cluster(Settings::nodes(1)).await;
     let index = crate::catch_up::write(&cluster, 0, "colour", "blue").await;
-    let address = cluster.http_address(0);
-    let url = format!("http://{address}/api/v1/config/apps/colour?wait=1s&index={index}");
-    let unchanged = get(&url, Some(&cluster.reader_key)).await.expect("an answer");
-    assert_eq!(unchanged.status, 304, "{}", unchanged.text);
+    let path = format!("/config/apps/colour?wait=1s&index={index}");
+    cluster.api(0).get(&path).await.assert_status(304);
     let text = scrape(&cluster, 0).await.expect("an answer").text;
     let route = "method=\"GET\",route=\"/api/v1/config/{*path}\"";
     let took = value(&text, &format!("confman_http_request_duration_seconds_sum{{{route}}}"));

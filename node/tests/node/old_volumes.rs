@@ -1,44 +1,40 @@
 //! A volume from an old copy is whole, and has forgotten what its node acknowledged since: the others must tell.
 
-use std::path::Path;
 use std::process::Command;
 
-use reqwest::Method;
 use serde_json::json;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::Call;
 use crate::membership::{post, put};
-use crate::status::running;
+use crate::status::{comparing_every, running};
 use crate::wait::eventually;
 
 /// Writes one value, copies the volume of `node`, and writes others, which `node` has too; log index of the last.
-async fn copy_and_go_on(cluster: &mut Cluster, node: u8, copy: &Path) -> u64 {
+async fn copy_and_go_on(cluster: &mut Cluster, node: u8) -> u64 {
     assert_eq!(put(cluster, node, "before").await.status, 200);
     cluster.kill(node);
     let copied = Command::new("cp")
         .arg("-a")
         .arg(cluster.data_folder(node))
-        .arg(copy)
+        .arg(cluster.path("copy"))
         .status();
     assert!(copied.expect("cp runs").success());
-    cluster.start_node(node);
-    cluster.wait_ready(node).await;
+    cluster.start_ready(node).await;
     let mut index = 0;
     // Of the last entry before a member stops the others may not know that it had it.
     for key in ["after", "one", "more", "entry"] {
         let written = put(cluster, node, key).await;
-        index = written.header("confman-index").parse().expect("an index");
+        index = written.index();
         cluster.wait_applied(node, index).await;
     }
     index
 }
 
 /// Starts `node`, which was killed, with the copy instead of its volume.
-fn start_with(cluster: &mut Cluster, node: u8, copy: &Path) {
+fn start_with_copy(cluster: &mut Cluster, node: u8) {
     let volume = cluster.data_folder(node);
     std::fs::remove_dir_all(&volume).expect("the folder was there");
-    std::fs::rename(copy, &volume).expect("the copy takes its place");
+    std::fs::rename(cluster.path("copy"), &volume).expect("the copy takes its place");
     cluster.start_node(node);
 }
 
@@ -52,77 +48,64 @@ async fn assert_refused(cluster: &mut Cluster, node: u8) {
 
 /// Waits until the replicas were compared after `index` and all know it, and kills them.
 async fn compare_and_kill_all(cluster: &mut Cluster, index: u64) {
-    for node in 0..3 {
-        cluster.wait_applied(node, index + 2).await;
-    }
+    cluster.wait_all_applied(index + 2).await;
     (0..3).for_each(|node| cluster.kill(node));
 }
 
-async fn wait_for_no_vote(cluster: &Cluster, node: u8) {
-    eventually("it has no vote", async || {
-        let log = cluster.log(node);
-        log.contains("may not vote yet").then_some(()).ok_or(log)
-    })
-    .await;
+fn third(one: u8, other: u8) -> u8 {
+    (0..3)
+        .find(|node| ![one, other].contains(node))
+        .expect("there are three")
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_volume_that_was_restored_from_an_old_copy_is_refused() {
     let mut cluster = running(Settings::nodes(3).direct_writes()).await;
-    let (node, copy) = (cluster.follower().await, cluster.path("copy"));
-    copy_and_go_on(&mut cluster, node, &copy).await;
+    let node = cluster.follower().await;
+    copy_and_go_on(&mut cluster, node).await;
     cluster.kill(node);
-    start_with(&mut cluster, node, &copy);
+    start_with_copy(&mut cluster, node);
     assert_refused(&mut cluster, node).await;
 
     cluster.lose_volume(node);
-    cluster.start_node(node);
-    cluster.wait_ready(node).await;
+    cluster.start_ready(node).await;
     assert_eq!(put(&cluster, node, "new").await.status, 200, "it is a new member");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_volume_from_an_old_copy_is_refused_also_by_a_leader_who_never_saw_the_node() {
     let mut cluster = running(Settings::nodes(3).direct_writes()).await;
-    let (leader, node, copy) = (cluster.leader().await, cluster.follower().await, cluster.path("copy"));
-    copy_and_go_on(&mut cluster, node, &copy).await;
+    let (leader, node) = (cluster.leader().await, cluster.follower().await);
+    copy_and_go_on(&mut cluster, node).await;
     cluster.kill(node);
     let led = post(&cluster, leader, "/admin/transfer-leader", &json!({})).await;
-    assert_eq!(led.status, 200, "{}", led.text);
-    start_with(&mut cluster, node, &copy);
+    led.assert_status(200);
+    start_with_copy(&mut cluster, node);
     assert_refused(&mut cluster, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_volume_from_an_old_copy_is_refused_also_where_nobody_leads() {
-    let settings = Settings::nodes(3).direct_writes();
-    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
-    let (leader, node, copy) = (cluster.leader().await, cluster.follower().await, cluster.path("copy"));
-    let index = copy_and_go_on(&mut cluster, node, &copy).await;
-    let third = (0..3)
-        .find(|other| ![leader, node].contains(other))
-        .expect("there are three");
+    let mut cluster = comparing_every("1").await;
+    let (leader, node) = (cluster.leader().await, cluster.follower().await);
+    let index = copy_and_go_on(&mut cluster, node).await;
+    let third = third(leader, node);
     // The replicas are compared, and once more to confirm it; that says how far everybody was.
     cluster.wait_applied(third, index + 2).await;
     cluster.kill(leader);
     cluster.kill(node);
-    start_with(&mut cluster, node, &copy);
+    start_with_copy(&mut cluster, node);
     assert_refused(&mut cluster, node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_volume_from_an_old_copy_is_refused_also_where_its_node_starts_before_all_others() {
-    let settings = Settings::nodes(3).direct_writes();
-    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
-    let (node, copy) = (cluster.follower().await, cluster.path("copy"));
-    let index = copy_and_go_on(&mut cluster, node, &copy).await;
+    let mut cluster = comparing_every("1").await;
+    let node = cluster.follower().await;
+    let index = copy_and_go_on(&mut cluster, node).await;
     compare_and_kill_all(&mut cluster, index).await;
-    start_with(&mut cluster, node, &copy);
-    let url = format!("http://{}/health", cluster.http_address(node));
-    eventually("it answers", async || {
-        Call::new(Method::GET, url.clone(), None).send().await
-    })
-    .await;
+    start_with_copy(&mut cluster, node);
+    eventually("it answers", async || cluster.health(node, "").send().await).await;
     for other in (0..3).filter(|other| *other != node) {
         cluster.start_node(other);
     }
@@ -131,19 +114,16 @@ async fn a_volume_from_an_old_copy_is_refused_also_where_its_node_starts_before_
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_volume_from_an_old_copy_elects_nobody_however_late_the_others_come() {
-    let settings = Settings::nodes(3).direct_writes();
-    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
-    let (leader, node, copy) = (cluster.leader().await, cluster.follower().await, cluster.path("copy"));
-    let index = copy_and_go_on(&mut cluster, node, &copy).await;
+    let mut cluster = comparing_every("1").await;
+    let (leader, node) = (cluster.leader().await, cluster.follower().await);
+    let index = copy_and_go_on(&mut cluster, node).await;
     compare_and_kill_all(&mut cluster, index).await;
     // The word of an empty node in a member's place counts nothing.
     std::fs::remove_dir_all(cluster.data_folder(leader)).expect("the folder was there");
     cluster.start_node(leader);
-    start_with(&mut cluster, node, &copy);
-    wait_for_no_vote(&cluster, node).await;
-    let third = (0..3)
-        .find(|other| ![leader, node].contains(other))
-        .expect("there are three");
+    start_with_copy(&mut cluster, node);
+    cluster.wait_logged(node, "may not vote yet").await;
+    let third = third(leader, node);
     cluster.start_node(third);
     assert_refused(&mut cluster, node).await;
 }
@@ -155,7 +135,7 @@ async fn a_member_without_a_vote_gets_it_when_the_others_come() {
         cluster.kill(every);
     }
     cluster.start_node(0);
-    wait_for_no_vote(&cluster, 0).await;
+    cluster.wait_logged(0, "may not vote yet").await;
     // Without its vote there is no majority.
     cluster.start_node(1);
     cluster.wait_ready(0).await;
@@ -164,16 +144,15 @@ async fn a_member_without_a_vote_gets_it_when_the_others_come() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_volume_from_an_old_copy_is_refused_also_where_its_node_has_led_all_the_time() {
-    let settings = Settings::nodes(3).direct_writes();
-    let mut cluster = running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
-    let (node, copy) = (cluster.follower().await, cluster.path("copy"));
-    copy_and_go_on(&mut cluster, node, &copy).await;
+    let mut cluster = comparing_every("1").await;
+    let node = cluster.follower().await;
+    copy_and_go_on(&mut cluster, node).await;
     let id = cluster.status(node).await.expect("it answers").node_id;
     let led = post(&cluster, node, "/admin/transfer-leader", &json!({"to": id})).await;
-    assert_eq!(led.status, 200, "{}", led.text);
+    led.assert_status(200);
     let written = put(&cluster, node, "as-leader").await;
-    compare_and_kill_all(&mut cluster, written.header("confman-index").parse().expect("an index")).await;
+    compare_and_kill_all(&mut cluster, written.index()).await;
     cluster.start_node((node + 1) % 3);
-    start_with(&mut cluster, node, &copy);
+    start_with_copy(&mut cluster, node);
     assert_refused(&mut cluster, node).await;
 }

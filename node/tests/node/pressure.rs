@@ -7,8 +7,6 @@ use confman_api::problem::ProblemType;
 use confman_core::proposal::{Command as Proposed, CompareReplicas};
 use confman_node::raft::propose::ProposeError;
 use futures::FutureExt as _;
-use reqwest::Method;
-use serde_json::json;
 
 use crate::http::Answer;
 use crate::writing::Dev;
@@ -16,19 +14,14 @@ use crate::writing::Dev;
 /// Asserts that `answer` says to come back, and that it took no time to find out.
 pub(crate) fn assert_sent_away(answer: &Answer, took: Duration) {
     assert!(took < limits::LEADER_WAIT.time(), "{took:?}");
-    assert_eq!(
-        answer.problem().kind(),
-        Some(ProblemType::Overloaded),
-        "{}",
-        answer.text
-    );
+    answer.assert_problem(ProblemType::Overloaded);
     assert_eq!((answer.status, answer.header("retry-after")), (503, "1"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_write_is_sent_away_at_once_while_as_many_wait_as_may() {
     let dev = Dev::start().await;
-    let proposer = &dev.app().proposer;
+    let proposer = &dev.node.app().proposer;
     // Whoever offers a write keeps its place until it has looked at the answer, and these look only once.
     let (mut waiting, mut refused) = (Vec::new(), None);
     while refused.is_none() && waiting.len() <= limits::WRITES.value {
@@ -42,10 +35,9 @@ async fn a_write_is_sent_away_at_once_while_as_many_wait_as_may() {
     }
     assert_eq!(refused, Some(ProposeError::Overloaded), "after {}", waiting.len());
     let began = Instant::now();
-    let refused = dev.send(Method::PUT, "/config/colour", json!("blue")).await;
+    let refused = dev.api.put("/config/colour", "blue").await;
     assert_sent_away(&refused, began.elapsed());
-    assert_eq!(dev.get("/config/colour").await.status, 404, "reads go on");
+    assert_eq!(dev.api.get("/config/colour").await.status, 404, "reads go on");
     waiting.pop();
-    let written = dev.send(Method::PUT, "/config/colour", json!("blue")).await;
-    assert_eq!(written.status, 200, "{}", written.text);
+    dev.api.put("/config/colour", "blue").await.assert_status(200);
 }

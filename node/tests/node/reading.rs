@@ -16,13 +16,11 @@ async fn shop() -> Dev {
 
 impl Dev {
     async fn put(&self, path: &str, value: &str) {
-        let written = self.send(Method::PUT, &format!("/config{path}"), json!(value)).await;
-        assert_eq!(written.status, 200, "{}", written.text);
+        self.api.put(&format!("/config{path}"), value).await.assert_status(200);
     }
 
     async fn get_unless(&self, path: &str, tag: &str) -> Answer {
-        let call = self.call(Method::GET, path).header("if-none-match", tag);
-        call.send().await.expect("an answer")
+        self.api.get(path).header("if-none-match", tag).await
     }
 }
 
@@ -32,10 +30,10 @@ const VIEW: &str = "/effective/shop/web";
 async fn whoever_waits_for_a_view_is_told_when_an_inherited_value_changes() {
     let dev = shop().await;
     dev.put("/shop/colour", "blue").await;
-    let before = dev.get(VIEW).await;
+    let before = dev.api.get(VIEW).await;
     let index = before.header("confman-index").to_owned();
-    let unchanged = dev.get(&format!("{VIEW}?wait=100ms&index={index}")).await;
-    assert_eq!(unchanged.status, 304, "{}", unchanged.text);
+    let unchanged = dev.api.get(&format!("{VIEW}?wait=100ms&index={index}")).await;
+    unchanged.assert_status(304);
     let (path, of_key) = (
         format!("{VIEW}?wait=60s&index={index}"),
         format!("{VIEW}/colour?wait=60s&index={index}"),
@@ -44,11 +42,11 @@ async fn whoever_waits_for_a_view_is_told_when_an_inherited_value_changes() {
         dev.put("/elsewhere", "x").await;
         dev.put("/shop/colour", "red").await;
     };
-    let (view, value, ()) = tokio::join!(dev.get(&path), dev.get(&of_key), change);
+    let (view, value, ()) = tokio::join!(dev.api.get(&path), dev.api.get(&of_key), change);
     for answer in [&view, &value] {
-        assert_eq!(answer.status, 200, "{}", answer.text);
+        answer.assert_status(200);
     }
-    let at_once = dev.get(&path).await;
+    let at_once = dev.api.get(&path).await;
     assert_eq!(at_once.json()["items"][0]["value"], "red", "{}", at_once.text);
 }
 
@@ -57,8 +55,8 @@ async fn the_tag_of_a_view_is_another_as_soon_as_what_it_shows_is() {
     let dev = shop().await;
     dev.put("/shop/colour", "blue").await;
     dev.put("/shop/web/colour", "red").await;
-    let mut tag = dev.get(VIEW).await.header("etag").to_owned();
-    assert_eq!(dev.get_unless(VIEW, &tag).await.status, 304);
+    let mut tag = dev.api.get(VIEW).await.header("etag").to_owned();
+    dev.get_unless(VIEW, &tag).await.assert_status(304);
     assert_eq!(
         dev.get_unless(&format!("{VIEW}?limit=1"), &tag).await.status,
         200,
@@ -76,14 +74,14 @@ async fn the_tag_of_a_view_is_another_as_soon_as_what_it_shows_is() {
         ),
     ];
     for (method, path, body) in changes {
-        let answer = dev.send(method, path, body).await;
+        let answer = dev.api.call(method, path).json(body).await;
         assert!((200..300).contains(&answer.status), "{path}: {}", answer.text);
         let view = dev.get_unless(VIEW, &tag).await;
         assert_eq!(view.status, 200, "{path}");
         view.header("etag").clone_into(&mut tag);
     }
     assert_eq!(
-        dev.get(VIEW).await.json()["items"][0]["value"],
+        dev.api.get(VIEW).await.json()["items"][0]["value"],
         "blue",
         "that of the namespace above"
     );
@@ -93,25 +91,25 @@ async fn the_tag_of_a_view_is_another_as_soon_as_what_it_shows_is() {
 async fn a_deprecated_key_says_what_to_use_instead_and_a_secret_is_kept_by_no_cache() {
     let dev = shop().await;
     dev.put("/shop/time-out", "5").await;
-    let open = dev.get("/config/shop/time-out").await;
+    let open = dev.api.get("/config/shop/time-out").await;
     assert_eq!(open.header("cache-control"), "private, no-cache");
     assert_eq!(open.header("confman-deprecated"), "");
-    assert_eq!(dev.get(VIEW).await.header("cache-control"), "private, no-cache");
+    assert_eq!(dev.api.get(VIEW).await.header("cache-control"), "private, no-cache");
     let schema = json!({"properties": {
         "time-out": {"x-confman-deprecated": "use timeout"},
         "token": {"x-confman-sensitive": true},
     }});
     let binding = json!({"schema": {"inline": schema.to_string()}});
-    let bound = dev.send(Method::PUT, "/namespaces/shop:schema", binding).await;
-    assert_eq!(bound.status, 200, "{}", bound.text);
+    let bound = dev.api.put("/namespaces/shop:schema", binding).await;
+    bound.assert_status(200);
     for path in ["/config/shop/time-out", "/effective/shop/web/time-out"] {
         assert_eq!(
-            dev.get(path).await.header("confman-deprecated"),
+            dev.api.get(path).await.header("confman-deprecated"),
             "use timeout",
             "{path}"
         );
     }
-    let view = dev.get(VIEW).await.json();
+    let view = dev.api.get(VIEW).await.json();
     assert_eq!(view["items"][0]["deprecated"], "use timeout", "{view}");
     dev.put("/shop/token", "hunter2").await;
     for path in [
@@ -120,7 +118,7 @@ async fn a_deprecated_key_says_what_to_use_instead_and_a_secret_is_kept_by_no_ca
         "/effective/shop/web/token",
         VIEW,
     ] {
-        assert_eq!(dev.get(path).await.header("cache-control"), "no-store", "{path}");
+        assert_eq!(dev.api.get(path).await.header("cache-control"), "no-store", "{path}");
     }
 }
 
@@ -130,22 +128,20 @@ async fn a_draft_that_cannot_be_submitted_says_why() {
     let schema = json!({"properties": {"retries": {"type": "integer"}}}).to_string();
     dev.namespace("/shop", json!({"inherit": true, "schema": {"inline": schema}}))
         .await;
-    let written = dev.send(Method::PUT, "/drafts/shop/retries", json!("many")).await;
-    assert_eq!(written.status, 200, "{}", written.text);
-    for answer in [written, dev.get("/drafts/shop/retries").await] {
+    let written = dev.api.put("/drafts/shop/retries", "many").await;
+    written.assert_status(200);
+    for answer in [written, dev.api.get("/drafts/shop/retries").await] {
         assert_eq!(answer.json()["violations"][0]["pointer"], "/retries", "{}", answer.text);
     }
-    let mended = dev.send(Method::PUT, "/drafts/shop/retries", json!(3)).await;
+    let mended = dev.api.put("/drafts/shop/retries", 3).await;
     assert_eq!(mended.json()["violations"], json!([]), "{}", mended.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_may_encode_the_slashes_and_colons_of_a_path() {
     let dev = shop().await;
-    let written = dev
-        .send(Method::PUT, "/config/shop%2Fweb%2Fcolour", json!("blue"))
-        .await;
-    assert_eq!(written.status, 200, "{}", written.text);
+    let written = dev.api.put("/config/shop%2Fweb%2Fcolour", "blue").await;
+    written.assert_status(200);
     for (path, member, value) in [
         ("/config/shop%2fweb%2fcolour", "value", json!("blue")),
         ("/effective/shop%2Fweb%2Fcolour", "origin", json!("/shop/web")),
@@ -153,7 +149,7 @@ async fn a_client_may_encode_the_slashes_and_colons_of_a_path() {
         ("/namespaces/%3Asettings", "path", json!("/")),
         ("/namespaces/shop%2Fweb%3Aroles", "roles", json!({})),
     ] {
-        let read = dev.get(path).await;
+        let read = dev.api.get(path).await;
         assert_eq!(read.json()[member], value, "{path}: {}", read.text);
     }
 }

@@ -9,33 +9,33 @@ use confman_api::problem::ProblemType;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::RequestState;
 use reqwest::Method;
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call, get};
+use crate::http::Answer;
+use crate::membership::join;
+use crate::metrics::scrape;
 use crate::process::PROGRAM;
 use crate::s3::S3Server;
 use crate::status::running;
+use crate::streams::Request;
 use crate::wait::eventually;
 use crate::workflow::{APPS, declare_apps, publish, read_value, reader, request_of};
 
-fn url(cluster: &Cluster, node: u8, path: &str) -> String {
-    format!("http://{}/api/v1{path}", cluster.http_address(node))
-}
-
 pub(crate) async fn call(cluster: &Cluster, method: Method, path: &str, body: Option<&Value>) -> Answer {
-    let mut call = Call::new(method, url(cluster, 0, path), Some(&cluster.reader_key));
-    if let Some(body) = body {
-        call = call.body("application/json", body.to_string());
+    let call = cluster.api(0).call(method, path);
+    match body {
+        Some(body) => call.json(body).await,
+        None => call.await,
     }
-    call.send().await.expect("an answer")
 }
 
 /// Writes a key of `/`; its log index.
-async fn put(cluster: &Cluster, key: &str, value: &Value) -> u64 {
-    let answer = call(cluster, Method::PUT, &format!("/config/{key}"), Some(value)).await;
-    assert_eq!(answer.status, 200, "{}", answer.text);
-    answer.header("confman-index").parse().expect("an index")
+async fn put(cluster: &Cluster, key: &str, value: impl Serialize) -> u64 {
+    let answer = cluster.api(0).put(&format!("/config/{key}"), value).await;
+    answer.assert_status(200);
+    answer.index()
 }
 
 async fn value(cluster: &Cluster, key: &str) -> Option<Value> {
@@ -46,7 +46,7 @@ async fn value(cluster: &Cluster, key: &str) -> Option<Value> {
 
 pub(crate) async fn back_up(cluster: &Cluster) -> BackupView {
     let answer = call(cluster, Method::POST, "/admin/backup", None).await;
-    assert_eq!(answer.status, 200, "{}", answer.text);
+    answer.assert_status(200);
     serde_json::from_value(answer.json()).expect("a backup")
 }
 
@@ -71,6 +71,16 @@ pub(crate) fn text(output: &Output) -> String {
     )
 }
 
+#[track_caller]
+fn assert_says(output: &Output, part: &str) {
+    assert!(text(output).contains(part), "{}", text(output));
+}
+
+#[track_caller]
+fn assert_succeeded(output: &Output) {
+    assert!(output.status.success(), "{}", text(output));
+}
+
 /// Restores every backup at `place` to see whether that is possible.
 fn verify(place: &str) -> Output {
     let folder = tempfile::tempdir().expect("a temporary folder");
@@ -88,32 +98,14 @@ pub(crate) fn new_cluster() -> Cluster {
 }
 
 pub(crate) async fn start(cluster: &mut Cluster) {
-    cluster.start_node(0);
-    cluster.wait_ready(0).await;
+    cluster.start_ready(0).await;
     cluster.leader().await;
-}
-
-/// Makes the second place a member, which gets everything from the first.
-async fn grow(cluster: &mut Cluster) {
-    cluster.start_node(1);
-    let body = json!({"add": cluster.peer_address(1)});
-    let cluster = &*cluster;
-    eventually("the second node votes", async || {
-        let answer = call(cluster, Method::POST, "/admin/membership", Some(&body)).await;
-        (answer.status == 200).then_some(()).ok_or(answer.text)
-    })
-    .await;
-    cluster.wait_ready(1).await;
 }
 
 pub(crate) async fn assert_chain(cluster: &Cluster) {
     let verified = call(cluster, Method::GET, "/audit:verify", None).await;
-    assert_eq!(
-        (verified.status, verified.json()["ok"].clone()),
-        (200, json!(true)),
-        "{}",
-        verified.text
-    );
+    verified.assert_status(200);
+    assert_eq!(verified.json()["ok"], true, "{}", verified.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -132,30 +124,29 @@ async fn a_backup_is_restored_into_a_new_cluster_that_tells_old_readers_what_the
         put(
             &old,
             &format!("key-{number}"),
-            &json!({ "text": large, "number": number }),
+            json!({ "text": large, "number": number }),
         )
         .await;
     }
-    let kept = put(&old, "last", &json!("kept")).await;
+    let kept = put(&old, "last", "kept").await;
     let backup = back_up(&old).await;
     assert!(
         backup.last_index >= kept && backup.snapshot_index <= backup.last_index,
         "{backup:?}"
     );
-    let lost = put(&old, "last", &json!("lost")).await;
+    let lost = put(&old, "last", "lost").await;
     let listed = call(&old, Method::GET, "/admin/backups", None).await;
     let listed: BackupsView = serde_json::from_value(listed.json()).expect("a list");
     assert_eq!(listed.items.as_slice(), std::slice::from_ref(&backup));
 
     let verified = verify(&place);
-    assert!(verified.status.success(), "{}", text(&verified));
-    assert!(text(&verified).contains("audit events verify"), "{}", text(&verified));
+    assert_succeeded(&verified);
+    assert_says(&verified, "audit events verify");
 
     let mut new = new_cluster();
-    let restored = confman_node(&new, &["restore", "--backup-url", &place], &[]);
-    assert!(restored.status.success(), "{}", text(&restored));
+    assert_succeeded(&confman_node(&new, &["restore", "--backup-url", &place], &[]));
     let again = confman_node(&new, &["restore", "--backup-url", &place], &[]);
-    assert!(text(&again).contains("is not empty"), "{}", text(&again));
+    assert_says(&again, "is not empty");
     start(&mut new).await;
     assert_eq!(value(&new, "last").await, Some(json!("kept")));
     for number in 0..20 {
@@ -176,7 +167,7 @@ async fn a_backup_is_restored_into_a_new_cluster_that_tells_old_readers_what_the
     );
 
     // A position after the backup is of a log that is gone, also once the new log is further.
-    let after = put(&new, "last", &json!("new")).await;
+    let after = put(&new, "last", "new").await;
     assert!(after > lost + 1_000_000);
     let positions = [(lost, Some("recovered")), (kept, None), (after, None)];
     for (position, reason) in positions {
@@ -187,7 +178,7 @@ async fn a_backup_is_restored_into_a_new_cluster_that_tells_old_readers_what_the
     let stale = call(&new, Method::GET, &path, None).await.problem();
     assert_eq!(stale.kind(), Some(ProblemType::TooStale), "{stale:?}");
     assert!(stale.detail.contains("was lost"), "{stale:?}");
-    grow(&mut new).await;
+    join(&mut new, 0, 1).await;
     let second = reader(&new, 1);
     let (root, key) = (NamespacePath::root(), ConfigKey::parse("last").expect("a key"));
     let found = second.value(&root, &key).await.expect("it is served");
@@ -196,24 +187,10 @@ async fn a_backup_is_restored_into_a_new_cluster_that_tells_old_readers_what_the
 
 /// Why a watch from `position` begins anew; none if it goes on.
 async fn first_event(cluster: &Cluster, position: u64) -> Option<String> {
-    let stream = crate::http::endless()
-        .get(url(cluster, 0, "/watch?recursive=true"))
-        .header("x-api-key", &cluster.reader_key)
-        .header("last-event-id", position.to_string())
-        .send();
-    let mut stream = stream.await.expect("a stream");
-    let mut text = String::new();
-    while !text.contains("\n\n") {
-        let piece = stream.chunk().await.expect("the stream goes on").expect("an event");
-        text.push_str(&String::from_utf8_lossy(&piece));
-    }
-    let data = text
-        .lines()
-        .find_map(|line| line.strip_prefix("data:"))
-        .expect("an event with data");
-    let data: Value = serde_json::from_str(data).expect("JSON");
-    text.contains("event: reset")
-        .then(|| data["reason"].as_str().expect("a reason").to_owned())
+    let mut request = Request::new(cluster, "?recursive=true");
+    request.last_id = Some(position.to_string());
+    let (_, first) = request.open(cluster).await;
+    (first.name == "reset").then(|| first.data["reason"].as_str().expect("a reason").to_owned())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -225,7 +202,7 @@ async fn a_backup_in_a_bucket_is_restored_as_of_the_log_index_that_is_asked_for(
     let old = running(settings).await;
     let mut indexes = Vec::new();
     for number in 0..5 {
-        indexes.push(put(&old, "number", &json!(number)).await);
+        indexes.push(put(&old, "number", number).await);
     }
     // More than one part of an upload.
     let mut noise = String::new();
@@ -236,7 +213,7 @@ async fn a_backup_in_a_bucket_is_restored_as_of_the_log_index_that_is_asked_for(
         put(
             &old,
             &format!("noise-{number}"),
-            &json!(noise[number * 800_000..(number + 1) * 800_000]),
+            &noise[number * 800_000..(number + 1) * 800_000],
         )
         .await;
     }
@@ -244,8 +221,7 @@ async fn a_backup_in_a_bucket_is_restored_as_of_the_log_index_that_is_asked_for(
 
     let mut new = new_cluster();
     let wanted = indexes[2].to_string();
-    let restored = confman_node(&new, &["restore", "--at-index", &wanted], &environment);
-    assert!(restored.status.success(), "{}", text(&restored));
+    assert_succeeded(&confman_node(&new, &["restore", "--at-index", &wanted], &environment));
     start(&mut new).await;
     assert_eq!(value(&new, "number").await, Some(json!(2)));
     assert_eq!(value(&new, "noise-0").await, None);
@@ -253,17 +229,16 @@ async fn a_backup_in_a_bucket_is_restored_as_of_the_log_index_that_is_asked_for(
 
     let whole = new_cluster();
     let restored = confman_node(&whole, &["restore", "--backup", &backup.name], &environment);
-    assert!(restored.status.success(), "{}", text(&restored));
+    assert_succeeded(&restored);
 
     let beyond = new_cluster();
     let wanted = (backup.last_index + 1).to_string();
     let refused = confman_node(&beyond, &["restore", "--at-index", &wanted], &environment);
     assert!(!refused.status.success());
     let last = format!("to {})", backup.last_index);
-    assert!(text(&refused).contains(&last), "{}", text(&refused));
+    assert_says(&refused, &last);
     // What is left of the refusal does not stand in the way.
-    let restored = confman_node(&beyond, &["restore"], &environment);
-    assert!(restored.status.success(), "{}", text(&restored));
+    assert_succeeded(&confman_node(&beyond, &["restore"], &environment));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -272,7 +247,7 @@ async fn an_init_container_restores_on_the_first_node_only_and_only_once() {
     let place = folder_url(backups.path());
     let settings = Settings::nodes(1).direct_writes();
     let old = running(settings.with_variable("CONFMAN_BACKUP_URL", &place)).await;
-    put(&old, "key", &json!(1)).await;
+    put(&old, "key", 1).await;
     back_up(&old).await;
 
     let new = new_cluster();
@@ -281,7 +256,7 @@ async fn an_init_container_restores_on_the_first_node_only_and_only_once() {
         let arguments = ["restore", "--backup-url", &place, "--once-at", at];
         let environment = [("CONFMAN_BOOTSTRAP_TOKEN_FILE", token.to_owned())];
         let ended = confman_node(&new, &arguments, &environment);
-        assert!(ended.status.success(), "{}", text(&ended));
+        assert_succeeded(&ended);
         text(&ended)
     };
     let (first, second) = (new.peer_address(0), new.peer_address(1));
@@ -323,15 +298,14 @@ async fn nothing_damaged_is_ever_stored_as_a_backup() {
     let backups = tempfile::tempdir().expect("a temporary folder");
     let settings = Settings::nodes(1).direct_writes();
     let old = running(settings.with_variable("CONFMAN_BACKUP_URL", folder_url(backups.path()))).await;
-    put(&old, "key", &json!(1)).await;
+    put(&old, "key", 1).await;
     let snapshot = call(&old, Method::POST, "/admin/snapshot", None).await;
-    assert_eq!(snapshot.status, 200, "{}", snapshot.text);
+    snapshot.assert_status(200);
     let sound = back_up(&old).await;
     let mut snapshots = std::fs::read_dir(old.data_folder(0).join("snapshots")).expect("the folder is there");
     let newest = snapshots.next().expect("a snapshot").expect("an entry").path();
     damage(&table_in(&newest.join("files")));
-    let refused = call(&old, Method::POST, "/admin/backup", None).await;
-    assert_eq!(refused.status, 500, "{}", refused.text);
+    call(&old, Method::POST, "/admin/backup", None).await.assert_status(500);
     let listed = call(&old, Method::GET, "/admin/backups", None).await;
     let listed: BackupsView = serde_json::from_str(&listed.text).expect("a list");
     assert_eq!(listed.items, [sound]);
@@ -341,13 +315,9 @@ async fn nothing_damaged_is_ever_stored_as_a_backup() {
 async fn a_damaged_backup_is_refused_and_so_is_one_that_nobody_made() {
     let backups = tempfile::tempdir().expect("a temporary folder");
     let place = folder_url(backups.path());
-    let old = running(
-        Settings::nodes(1)
-            .direct_writes()
-            .with_variable("CONFMAN_BACKUP_URL", &place),
-    )
-    .await;
-    put(&old, "key", &json!(1)).await;
+    let settings = Settings::nodes(1).direct_writes();
+    let old = running(settings.with_variable("CONFMAN_BACKUP_URL", &place)).await;
+    put(&old, "key", 1).await;
     let new = new_cluster();
     let none = confman_node(&new, &["restore", "--backup-url", &place], &[]);
     assert!(
@@ -356,8 +326,8 @@ async fn a_damaged_backup_is_refused_and_so_is_one_that_nobody_made() {
         text(&none)
     );
     let snapshot = call(&old, Method::POST, "/admin/snapshot", None).await;
-    assert_eq!(snapshot.status, 200, "{}", snapshot.text);
-    put(&old, "key", &json!(2)).await;
+    snapshot.assert_status(200);
+    put(&old, "key", 2).await;
     let backup = back_up(&old).await;
     let log = backups.path().join(old.id.as_str()).join(&backup.name).join("log");
     let state = log.with_file_name("snapshot").join("files");
@@ -365,14 +335,13 @@ async fn a_damaged_backup_is_refused_and_so_is_one_that_nobody_made() {
         let sound = damage(&path);
         let refused = confman_node(&new, &["restore", "--backup-url", &place], &[]);
         assert!(!refused.status.success());
-        assert!(text(&refused).contains("is damaged"), "{}", text(&refused));
+        assert_says(&refused, "is damaged");
         let verified = verify(&place);
         assert!(!verified.status.success());
-        assert!(text(&verified).contains("CANNOT BE RESTORED"), "{}", text(&verified));
+        assert_says(&verified, "CANNOT BE RESTORED");
         std::fs::write(&path, sound).expect("it can be written");
     }
-    let restored = confman_node(&new, &["restore", "--backup-url", &place], &[]);
-    assert!(restored.status.success(), "{}", text(&restored));
+    assert_succeeded(&confman_node(&new, &["restore", "--backup-url", &place], &[]));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -403,8 +372,7 @@ async fn the_leader_keeps_the_schedule_and_as_many_backups_as_it_is_told() {
     let folders = std::fs::read_dir(backups.path().join(cluster.id.as_str())).expect("the folder is there");
     assert!(folders.count() <= 3, "one is being taken at most");
     let leader = cluster.leader().await;
-    let metrics = get(&format!("http://{}/metrics", cluster.metrics_address(leader)), None).await;
-    let metrics = metrics.expect("an answer").text;
+    let metrics = scrape(&cluster, leader).await.expect("an answer").text;
     let at = metrics
         .lines()
         .find_map(|line| line.strip_prefix("confman_backup_last_timestamp_seconds "))
@@ -426,12 +394,10 @@ async fn without_a_destination_a_backup_is_refused_with_what_to_do() {
 async fn the_last_volume_of_a_lost_majority_becomes_a_new_cluster_once() {
     let mut old = running(Settings::nodes(3).direct_writes()).await;
     for number in 0..30 {
-        put(&old, &format!("key-{number}"), &json!(number)).await;
+        put(&old, &format!("key-{number}"), number).await;
     }
-    let committed = put(&old, "last", &json!("committed")).await;
-    for node in 0..3 {
-        old.wait_applied(node, committed).await;
-    }
+    let committed = put(&old, "last", "committed").await;
+    old.wait_all_applied(committed).await;
     // The leader alone: what it takes now is in its log and on nobody else's disk.
     let leader = old.leader().await;
     for node in 0..3 {
@@ -439,9 +405,7 @@ async fn the_last_volume_of_a_lost_majority_becomes_a_new_cluster_once() {
             old.lose_volume(node);
         }
     }
-    let key = old.reader_key.clone();
-    let tail = Call::new(Method::PUT, url(&old, leader, "/config/last"), Some(&key));
-    let tail = tail.body("application/json", "\"uncommitted\"");
+    let tail = old.api(leader).put("/config/last", "uncommitted");
     let tail = tokio::time::timeout(std::time::Duration::from_millis(300), tail.send()).await;
     assert!(tail.is_err(), "nobody may be told that it is committed: {tail:?}");
     old.kill(leader);
@@ -450,22 +414,14 @@ async fn the_last_volume_of_a_lost_majority_becomes_a_new_cluster_once() {
     std::fs::rename(old.data_folder(leader), new.data_folder(0)).expect("the volume moves");
     let stranger = Cluster::prepare(Settings::nodes(1));
     let refused = confman_node(&new, &["recover", "--lost-cluster-id", stranger.id.as_str()], &[]);
-    assert!(
-        text(&refused).contains(&format!("belongs to cluster {}", old.id)),
-        "{}",
-        text(&refused)
-    );
+    assert_says(&refused, &format!("belongs to cluster {}", old.id));
     let lost = old.id.clone();
     let recover = ["recover", "--lost-cluster-id", lost.as_str()];
     let recovered = confman_node(&new, &recover, &[]);
-    assert!(recovered.status.success(), "{}", text(&recovered));
+    assert_succeeded(&recovered);
     let again = confman_node(&new, &recover, &[]);
     assert!(!again.status.success());
-    assert!(
-        text(&again).contains(&format!("belongs to cluster {}", new.id)),
-        "{}",
-        text(&again)
-    );
+    assert_says(&again, &format!("belongs to cluster {}", new.id));
 
     start(&mut new).await;
     assert_eq!(
@@ -477,10 +433,9 @@ async fn the_last_volume_of_a_lost_majority_becomes_a_new_cluster_once() {
         assert_eq!(value(&new, &format!("key-{number}")).await, Some(json!(number)));
     }
     assert_chain(&new).await;
-    grow(&mut new).await;
+    join(&mut new, 0, 1).await;
     // It keeps its own volume from then on.
     new.kill(0);
-    new.start_node(0);
-    new.wait_ready(0).await;
+    new.start_ready(0).await;
     assert_eq!(value(&new, "key-7").await, Some(json!(7)));
 }

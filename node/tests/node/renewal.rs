@@ -5,12 +5,12 @@ use confman_node::raft::channel::Connector;
 use confman_node::raft::peers::{MemberClients, Peers};
 use confman_node::raft::wire::{Frame, Speaker};
 use confman_store::Member;
-use reqwest::Method;
 use serde_json::json;
 
 use crate::certificates::Authority;
 use crate::cluster::{Cluster, INTERNAL, PEER, Settings};
-use crate::http::{Call, get};
+use crate::membership::put;
+use crate::metrics::scrape;
 use crate::status::running;
 use crate::trust::is_let_in;
 use crate::wait::eventually;
@@ -30,17 +30,10 @@ async fn renew(cluster: &Cluster, issuer: &Authority, trusted: &[&Authority]) {
     }
 }
 
-async fn put(cluster: &Cluster, node: u8, key: &str) {
-    let url = format!("http://{}/api/v1/config/{key}", cluster.http_address(node));
-    let call = Call::new(Method::PUT, url, Some(&cluster.reader_key)).body("application/json", "1");
-    let answer = call.send().await.expect("an answer");
-    assert_eq!(answer.status, 200, "{key}: {}", answer.text);
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn certificates_and_their_authority_are_replaced_while_the_nodes_run() {
     let mut cluster = running(Settings::nodes(3).direct_writes()).await;
-    put(&cluster, 0, "before").await;
+    put(&cluster, 0, "before").await.assert_status(200);
     let next = Authority::new();
     renew(&cluster, &cluster.authority, &[&cluster.authority, &next]).await;
     renew(&cluster, &next, &[&cluster.authority, &next]).await;
@@ -49,16 +42,11 @@ async fn certificates_and_their_authority_are_replaced_while_the_nodes_run() {
     // Whoever comes back trusts the new authority only, and meets nodes that began under the old one.
     let follower = cluster.follower().await;
     cluster.kill(follower);
-    put(&cluster, (follower + 1) % 3, "meanwhile").await;
-    cluster.start_node(follower);
-    cluster.wait_ready(follower).await;
-    put(&cluster, follower, "after").await;
-    let url = format!(
-        "http://{}/api/v1/config/meanwhile?consistency=linearizable",
-        cluster.http_address(follower)
-    );
-    let read = get(&url, Some(&cluster.reader_key)).await.expect("an answer");
-    assert_eq!(read.status, 200, "{}", read.text);
+    put(&cluster, (follower + 1) % 3, "meanwhile").await.assert_status(200);
+    cluster.start_ready(follower).await;
+    put(&cluster, follower, "after").await.assert_status(200);
+    let path = "/config/meanwhile?consistency=linearizable";
+    cluster.api(follower).get(path).await.assert_status(200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -82,7 +70,7 @@ async fn expired_and_foreign_certificates_are_refused_and_counted() {
         ("peer", "other-holder"),
     ];
     eventually("each refusal is counted", async || {
-        let page = get(&format!("http://{}/metrics", cluster.metrics_address(0)), None).await?;
+        let page = scrape(&cluster, 0).await?;
         let is_there = |(port, reason)| {
             let line = format!("confman_tls_refused_total{{port=\"{port}\",reason=\"{reason}\"}} 1");
             page.text.contains(&line)
@@ -129,11 +117,8 @@ async fn a_certificate_is_good_for_its_own_member_until_that_is_removed() {
     let refused = call(&cluster, second, 2).await.expect_err("it is not that of node 1");
     assert!(refused.contains("the certificate is not that of node"), "{refused}");
 
-    let url = format!("http://{}/api/v1/admin/membership", cluster.http_address(0));
-    let body = json!({"remove": third.to_string()}).to_string();
-    let removed = Call::new(Method::POST, url, Some(&cluster.reader_key)).body("application/json", body);
-    let removed = removed.send().await.expect("an answer");
-    assert_eq!(removed.status, 200, "{}", removed.text);
+    let body = json!({"remove": third.to_string()});
+    cluster.api(0).post("/admin/membership", body).await.assert_status(200);
     cluster.kill(2);
     eventually("the removed member is refused", async || {
         match call(&cluster, third, 2).await {

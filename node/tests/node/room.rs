@@ -8,8 +8,8 @@ use confman_api::problem::ProblemType;
 use reqwest::Method;
 use rustix::fs::FallocateFlags;
 
-use crate::dev_mode::{Welcome, read_welcome};
-use crate::http::{Answer, Call, get};
+use crate::dev_mode::read_welcome;
+use crate::http::{Api, Call};
 use crate::process::{PROGRAM, Process};
 use crate::wait::eventually;
 
@@ -21,7 +21,7 @@ const LEFT: u64 = 16 << 20;
 /// One node on a volume of 256 MiB.
 struct SmallVolume {
     process: Process,
-    welcome: Welcome,
+    api: Api,
     /// The volume, as seen from here.
     volume: PathBuf,
     _folder: tempfile::TempDir,
@@ -40,7 +40,7 @@ impl SmallVolume {
         let root = format!("/proc/{}/root", process.child().id());
         Self {
             process,
-            welcome,
+            api: Api::anonymous(welcome.url.trim_start_matches("http://")).with_key(&welcome.key),
             volume: Path::new(&root).join(volume.strip_prefix("/").expect("an absolute path")),
             _folder: folder,
         }
@@ -58,30 +58,13 @@ impl SmallVolume {
         std::fs::remove_file(self.volume.join("ballast")).expect("the file is there");
     }
 
-    async fn put(&self, value: &str) -> Answer {
-        let url = format!("{}/api/v1/config/word", self.welcome.url);
-        let call = Call::new(Method::PUT, url, Some(&self.welcome.key));
-        let call = call.body("application/json", format!("\"{value}\""));
-        call.send().await.expect("an answer")
-    }
-
-    /// Writes `value` until the answer has this status.
-    async fn put_until(&self, value: &str, status: u16) -> Answer {
-        eventually(&format!("a write is answered with {status}"), async || {
-            let answer = self.put(value).await;
-            if answer.status == status {
-                Ok(answer)
-            } else {
-                Err(answer.text)
-            }
-        })
-        .await
+    fn put(&self, value: &str) -> Call {
+        self.api.put("/config/word", value)
     }
 
     async fn word(&self) -> String {
-        let url = format!("{}/api/v1/config/word?consistency=linearizable", self.welcome.url);
-        let read = get(&url, Some(&self.welcome.key)).await.expect("an answer");
-        assert_eq!(read.status, 200, "{}", read.text);
+        let read = self.api.get("/config/word?consistency=linearizable").await;
+        read.assert_status(200);
         read.json()["value"].as_str().expect("a text").to_owned()
     }
 }
@@ -91,17 +74,12 @@ async fn writes_stop_before_the_volume_is_full_and_go_on_when_there_is_room_agai
     let mut node = SmallVolume::start();
     assert_eq!(node.put("before").await.status, 200);
     node.fill(&node.volume);
-    let refused = node.put_until("before", 507).await;
-    assert_eq!(
-        refused.problem().kind(),
-        Some(ProblemType::StorageFull),
-        "{}",
-        refused.text
-    );
+    let refused = node.put("before").until(507, "").await;
+    refused.assert_problem(ProblemType::StorageFull);
     assert_eq!(node.put("while it is full").await.status, 507);
     assert_eq!(node.word().await, "before");
     node.make_room();
-    node.put_until("after", 200).await;
+    node.put("after").until(200, "").await;
     assert_eq!(node.word().await, "after");
     node.process.stop("-INT").await;
 }
@@ -116,7 +94,7 @@ async fn what_a_recovery_has_set_aside_goes_when_its_room_is_needed() {
         (!aside.exists()).then_some(()).ok_or("it is there")
     })
     .await;
-    node.put_until("after", 200).await;
+    node.put("after").until(200, "").await;
     node.process.stop("-INT").await;
 }
 
@@ -128,10 +106,8 @@ async fn a_snapshot_on_a_full_volume_frees_the_room_of_the_log() {
         assert_eq!(node.put(&format!("{number}{large}")).await.status, 200);
     }
     node.fill(&node.volume);
-    node.put_until("before", 507).await;
-    let url = format!("{}/api/v1/admin/snapshot", node.welcome.url);
-    let taken = Call::new(Method::POST, url, Some(&node.welcome.key)).send().await;
-    assert_eq!(taken.expect("an answer").status, 200);
-    node.put_until("after", 200).await;
+    node.put("before").until(507, "").await;
+    node.api.call(Method::POST, "/admin/snapshot").await.assert_status(200);
+    node.put("after").until(200, "").await;
     node.process.stop("-INT").await;
 }

@@ -72,8 +72,7 @@ async fn send(cluster: &Cluster, route: &Route, key: Option<&str>) -> Answer {
     } else {
         call.body("application/json", body(route))
     };
-    let answer = call.header("x-correlation-id", CORRELATION_ID).send().await;
-    let answer = answer.expect("an answer");
+    let answer = call.header("x-correlation-id", CORRELATION_ID).await;
     assert_eq!(answer.header("x-correlation-id"), CORRELATION_ID, "{:?}", route.id);
     assert_eq!(answer.header("traceparent").len(), 55, "{:?}", route.id);
     answer
@@ -227,19 +226,10 @@ async fn every_route_is_denied_unless_its_row_says_otherwise() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_key_that_is_removed_from_the_folder_is_not_accepted_any_more() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
-    let url = format!("http://{}/api/v1/whoami", cluster.http_address(0));
-    let whoami = crate::http::get(&url, Some(&cluster.stranger_key))
-        .await
-        .expect("an answer");
-    assert_eq!(whoami.json()["principal"], "key:stranger");
+    let stranger = cluster.api(0).with_key(&cluster.stranger_key);
+    assert_eq!(stranger.get("/whoami").await.json()["principal"], "key:stranger");
     std::fs::remove_file(cluster.path("keys").join("stranger")).expect("the key can be removed");
-    crate::wait::eventually("the key is forgotten", async || {
-        let answer = crate::http::get(&url, Some(&cluster.stranger_key)).await?;
-        (answer.status == 401).then_some(()).ok_or(answer.text)
-    })
-    .await;
-    let other = crate::http::get(&url, Some(&cluster.reader_key))
-        .await
-        .expect("an answer");
+    stranger.get("/whoami").until(401, "").await;
+    let other = cluster.api(0).get("/whoami").await;
     assert_eq!(other.status, 200, "the other key still is");
 }

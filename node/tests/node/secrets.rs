@@ -1,33 +1,20 @@
 //! Secrets in lists, views, histories and drafts: shown to who may read them, and nowhere else.
 
 use confman_api::problem::ProblemType;
-use confman_core::access::Role;
 use confman_core::namespace::{Governance, SchemaBinding};
-use confman_core::principal::Principal;
 use reqwest::Method;
 use serde_json::json;
 
-use crate::http::Call;
 use crate::views::Tree;
-use crate::wait::eventually;
 use crate::writing::Dev;
 
 /// A namespace with a key that is sealed and one that is only sensitive, both written twice; the stranger views it.
 async fn secrets() -> Tree {
     let tree = Tree::new().await;
     let schema = r#"{"properties":{"token":{"x-confman-encrypted":true},"pin":{"x-confman-sensitive":true}}}"#;
+    let roles = json!({"publisher": ["key:reader"], "viewer": ["key:stranger"]});
     let governance = Governance {
-        roles: [
-            (
-                Role::Publisher,
-                [Principal::parse("key:reader").expect("a subject")].into(),
-            ),
-            (
-                Role::Viewer,
-                [Principal::parse("key:stranger").expect("a subject")].into(),
-            ),
-        ]
-        .into(),
+        roles: serde_json::from_value(roles).expect("roles"),
         schema: Some(SchemaBinding::Inline(schema.to_owned())),
         ..Governance::inherited()
     };
@@ -77,7 +64,7 @@ async fn neither_histories_nor_differences_show_what_is_sensitive() {
         let versions = tree.get(&format!("/history/vault/{key}?values=true"), "*/*").await;
         let difference = tree.get(&format!("/history/vault/{key}:diff"), "*/*").await;
         for answer in [&versions, &difference] {
-            assert_eq!(answer.status, 200, "{}", answer.text);
+            answer.assert_status(200);
             assert!(
                 !answer.text.contains("hunter") && !answer.text.contains("swordfish"),
                 "{}",
@@ -99,16 +86,10 @@ async fn neither_histories_nor_differences_show_what_is_sensitive() {
 async fn drafts_are_listed_for_editors_and_are_not_there_for_viewers() {
     let tree = secrets().await;
     for (key, json) in [("colour", "\"green\""), ("pin", "\"swordfish3\"")] {
-        let url = tree.url(&format!("/drafts/vault/{key}"));
-        let call = Call::new(Method::PUT, url, Some(&tree.cluster.reader_key));
-        let written = call.body("application/json", json).send().await.expect("an answer");
-        assert_eq!(written.status, 200, "{}", written.text);
+        let call = tree.cluster.api(0).call(Method::PUT, &format!("/drafts/vault/{key}"));
+        call.body("application/json", json).await.assert_status(200);
     }
-    let as_editor = async |query: &str| {
-        let url = tree.url(&format!("/drafts/vault{query}"));
-        let call = Call::new(Method::GET, url, Some(&tree.cluster.reader_key));
-        call.send().await.expect("an answer")
-    };
+    let as_editor = |query: &str| tree.cluster.api(0).get(&format!("/drafts/vault{query}"));
     let first = as_editor("?limit=1").await.json();
     assert_eq!(first["items"][0]["value"], "green");
     let cursor = first["pagination"]["nextCursor"].as_str().expect("there is more");
@@ -126,17 +107,15 @@ async fn without_a_sealing_key_a_secret_is_refused_and_a_reference_taken() {
     let mut tree = secrets().await;
     tree.cluster.kill(0);
     std::fs::remove_file(tree.cluster.sealing_keys()).expect("the keys were there");
-    tree.cluster.start_node(0);
-    tree.cluster.wait_ready(0).await;
-    let write = |query: &str| Call::new(Method::PUT, tree.url(query), Some(&tree.cluster.reader_key));
-    let plain = write("/config/vault/token").body("application/json", "\"hunter3\"");
-    let plain = plain.send().await.expect("an answer");
-    assert_eq!(plain.problem().kind(), Some(ProblemType::ValidationFailed));
+    tree.cluster.start_ready(0).await;
+    let api = tree.cluster.api(0);
+    let plain = api.put("/config/vault/token", "hunter3").await;
+    plain.assert_problem(ProblemType::ValidationFailed);
     assert!(plain.text.contains("sealing"), "it says which setting: {}", plain.text);
     assert!(!plain.text.contains("hunter"), "{}", plain.text);
-    let reference = write("/config/vault/token?type=secret-ref").body("text/plain", "vault://payments/stripe#key");
-    let reference = reference.send().await.expect("an answer");
-    assert_eq!(reference.status, 200, "{}", reference.text);
+    let path = "/config/vault/token?type=secret-ref";
+    let reference = api.put_text(path, "vault://payments/stripe#key").await;
+    reference.assert_status(200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -146,19 +125,14 @@ async fn the_next_sealing_key_is_taken_up_while_the_node_runs() {
     let old = std::fs::read_to_string(&file).expect("the keys are there");
     let next = "next:HxwdGhsYGRYXFBUSExAREA8ODQwLCgkIBwYFBAMCAQA=\n";
     std::fs::write(&file, format!("{next}{old}")).expect("the keys can be written");
-    eventually("the next key seals", async || {
-        let log = tree.cluster.log(0);
-        log.contains("another key seals secrets").then_some(()).ok_or("not yet")
-    })
-    .await;
+    tree.cluster.wait_logged(0, "another key seals secrets").await;
     let token = async |tree: &Tree| tree.get("/config/vault/token", "text/plain").await.text;
     assert_eq!(token(&tree).await, "hunter2", "of the key before");
     tree.put("/vault/token", "\"hunter3\"").await;
     // Alone it opens what it has sealed.
     tree.cluster.kill(0);
     std::fs::write(&file, next).expect("the keys can be written");
-    tree.cluster.start_node(0);
-    tree.cluster.wait_ready(0).await;
+    tree.cluster.start_ready(0).await;
     assert_eq!(token(&tree).await, "hunter3");
 }
 
@@ -169,14 +143,12 @@ async fn a_request_for_what_is_live_already_hides_the_address_of_a_secret() {
     dev.namespace("/vault", json!({"schema": {"inline": schema.to_string()}}))
         .await;
     for path in ["/config/vault/pin", "/drafts/vault/pin"] {
-        let call = dev
-            .call(Method::PUT, &format!("{path}?type=secret-ref"))
-            .body("text/plain", "vault://team/swordfish");
-        let written = call.send().await.expect("an answer");
-        assert_eq!(written.status, 200, "{}", written.text);
+        let path = format!("{path}?type=secret-ref");
+        let written = dev.api.put_text(&path, "vault://team/swordfish").await;
+        written.assert_status(200);
     }
     let asked = json!({"namespace": "/vault", "key": "pin"});
-    let opened = dev.send(Method::POST, "/publish-requests", asked).await;
+    let opened = dev.api.post("/publish-requests", asked).await;
     assert_eq!(opened.json()["state"], "Published", "{}", opened.text);
     assert!(!opened.text.contains("swordfish"), "{}", opened.text);
 }

@@ -14,7 +14,7 @@ use tonic::{Request, Response, Status};
 
 use crate::cluster::{Cluster, Settings};
 use crate::dev_mode::read_welcome;
-use crate::http::{Call, get};
+use crate::http::Call;
 use crate::process::{PROGRAM, Process};
 use crate::wait::eventually;
 use crate::workflow::APPS;
@@ -102,21 +102,16 @@ async fn a_forwarded_write_is_one_tree_of_spans_from_the_caller_to_the_audit_eve
         .with_variable("OTEL_BSP_SCHEDULE_DELAY", "50")
         .with_variable("CONFMAN_LOG", "debug");
     let cluster = Cluster::running(settings).await;
-    let body = cluster
-        .stamper
-        .declare(APPS, "/apps", &[(Role::Publisher, "key:reader")], None);
-    let declared = cluster.courier_for_all().declare_namespace(&body).await;
-    let index = declared.expect("root may declare a namespace").position.index;
+    let index = cluster.declare(APPS, "/apps", &[(Role::Publisher, "key:reader")]).await;
     let follower = cluster.follower().await;
     cluster.wait_applied(follower, index).await;
 
-    let address = cluster.http_address(follower);
-    let url = format!("http://{address}/api/v1/config/apps/colour");
-    let call = Call::new(Method::PUT, url, Some(&cluster.reader_key))
+    let api = cluster.api(follower);
+    let call = api.put_text("/config/apps/colour", "blue");
+    let written = call
         .header("traceparent", format!("00-{TRACE}-{CALLERS_SPAN}-01"))
-        .body("text/plain", "blue");
-    let written = call.send().await.expect("an answer");
-    assert_eq!(written.status, 200, "{}", written.text);
+        .await;
+    written.assert_status(200);
 
     let spans = eventually("every span has come", async || {
         let spans = receiver.of_trace(TRACE);
@@ -149,12 +144,7 @@ async fn a_forwarded_write_is_one_tree_of_spans_from_the_caller_to_the_audit_eve
     assert_eq!(attribute(root, "http.response.status_code").as_deref(), Some("200"));
 
     let index = written.header("confman-index");
-    let audit = get(
-        &format!("http://{address}/api/v1/audit/apps?consistency=index={index}&limit=1"),
-        Some(&cluster.reader_key),
-    )
-    .await
-    .expect("an answer");
+    let audit = api.get(&format!("/audit/apps?consistency=index={index}&limit=1")).await;
     let event = &audit.json()["items"][0];
     assert_eq!(event["traceId"], TRACE, "{}", audit.text);
     let apply = named(&spans, "apply").expect("it has come");
@@ -190,8 +180,7 @@ async fn requests_are_answered_although_nobody_takes_the_spans() {
     let url = format!("{}/api/v1/config/greeting", welcome.url);
     for round in 0..60 {
         let call = Call::new(Method::PUT, url.clone(), Some(&welcome.key)).body("application/json", round.to_string());
-        let written = call.send().await.expect("an answer");
-        assert_eq!(written.status, 200, "{}", written.text);
+        call.await.assert_status(200);
     }
     let status = process.stop("-INT").await;
     assert_eq!(status.code(), Some(0), "and it stops all the same");

@@ -1,36 +1,27 @@
 //! How the cluster does, as its admins see it.
 
-use confman_api::client::Client;
 use confman_api::cluster::{ClusterMemberView, ClusterStatusView};
 use confman_api::internal::MemberRole;
 use confman_core::principal::Principal;
 
 use crate::cluster::{Cluster, Settings};
-use crate::wait::eventually;
 use crate::workflow::{declare_apps, publish, reader};
-
-/// Three nodes whose reader is an admin of `/`.
-async fn administered() -> (Cluster, Client) {
-    let cluster = running(Settings::nodes(3)).await;
-    let admin = reader(&cluster, 0);
-    (cluster, admin)
-}
 
 /// A cluster whose reader is an admin of `/`.
 pub(crate) async fn running(settings: Settings) -> Cluster {
     initialised(Cluster::start(settings)).await
 }
 
+/// The same with three nodes that take direct writes and compare their replicas every so many `seconds`.
+pub(crate) async fn comparing_every(seconds: &str) -> Cluster {
+    let settings = Settings::nodes(3).direct_writes();
+    running(settings.with_variable("CONFMAN_COMPARE_INTERVAL_SECONDS", seconds)).await
+}
+
 /// Bootstraps nodes that run, with the reader as an admin of `/`.
 pub(crate) async fn initialised(cluster: Cluster) -> Cluster {
-    let mut body = cluster.initialise();
-    body.root_admins.push(Principal::api_key("reader"));
-    let courier = cluster.courier(0);
-    eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await;
-    for node in cluster.running_nodes() {
-        cluster.wait_ready(node).await;
-    }
-    cluster
+    let reader = Principal::api_key("reader");
+    cluster.ready(|body| body.root_admins.push(reader)).await
 }
 
 pub(crate) fn at<'s>(status: &'s ClusterStatusView, address: &str) -> &'s ClusterMemberView {
@@ -40,12 +31,11 @@ pub(crate) fn at<'s>(status: &'s ClusterStatusView, address: &str) -> &'s Cluste
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_admin_sees_every_member_how_far_it_is_and_which_one_does_not_answer() {
-    let (mut cluster, admin) = administered().await;
+    let mut cluster = running(Settings::nodes(3)).await;
+    let admin = reader(&cluster, 0);
     declare_apps(&cluster).await;
     let (_, index) = publish(&cluster, &cluster.courier_for_all(), "request-1", "colour", "\"blue\"").await;
-    for node in 0..3 {
-        cluster.wait_applied(node, index).await;
-    }
+    cluster.wait_all_applied(index).await;
     let status = admin.cluster_status().await.expect("the status is served");
     assert_eq!(status.cluster_id, cluster.id);
     assert!(status.committed_index >= index, "{status:?}");

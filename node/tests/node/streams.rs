@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use reqwest::Response;
+use serde_json::json;
 use tokio::time::timeout;
 
 use crate::cluster::Cluster;
@@ -76,6 +77,12 @@ impl Stream {
     /// The next event; none after the last. Heartbeats alone do not keep it waiting for ever.
     pub(crate) async fn next(&mut self) -> Option<Event> {
         timeout(DEADLINE, self.listen_for_event()).await.expect("an event")
+    }
+
+    /// Asserts that the next event closes the stream for this reason.
+    pub(crate) async fn assert_closed(&mut self, reason: &str) {
+        let last = self.next().await.expect("a last event");
+        assert_eq!((last.name.as_str(), last.data), ("closed", json!({"reason": reason})));
     }
 
     async fn listen_for_event(&mut self) -> Option<Event> {

@@ -3,36 +3,24 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use confman_api::problem::ProblemType;
-use confman_core::identity::Identity;
 use confman_oidc_testing::{Mood, Server, Signer};
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call};
-use crate::wait::eventually;
+use crate::http::Call;
 
-async fn whoami(cluster: &Cluster, token: &str) -> Answer {
-    let url = format!("http://{}/api/v1/whoami", cluster.http_address(0));
-    let call = Call::new(Method::GET, url, None).header("authorization", format!("Bearer {token}"));
-    call.send().await.expect("an answer")
+fn whoami(cluster: &Cluster, token: &str) -> Call {
+    cluster.api(0).with_token(token).get("/whoami")
 }
 
 /// A cluster that trusts `issuers`.
 async fn trusting(issuers: &[&Server]) -> Cluster {
-    let cluster = Cluster::start(Settings::nodes(1));
-    let mut body = cluster.initialise();
-    body.identity = Identity {
-        issuers: issuers.iter().map(|issuer| issuer.settings()).collect(),
-        ..Identity::default()
-    };
-    for (issuer, realm) in body.identity.issuers.iter_mut().zip(["corp", "partner"]) {
+    let mut issuers: Vec<_> = issuers.iter().map(|issuer| issuer.settings()).collect();
+    for (issuer, realm) in issuers.iter_mut().zip(["corp", "partner"]) {
         realm.clone_into(&mut issuer.realm);
     }
-    let courier = cluster.courier(0);
-    eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await;
-    cluster.wait_ready(0).await;
-    cluster
+    let cluster = Cluster::start(Settings::nodes(1));
+    cluster.ready(|body| body.identity.issuers = issuers).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -51,11 +39,7 @@ async fn tokens_of_several_issuers_are_known_by_keys_that_rotate() {
 
     corp.publish(&[&new]);
     let by_new = new.token(&corp.claims());
-    eventually("the new key is fetched", async || {
-        let answer = whoami(&cluster, &by_new).await;
-        (answer.status == 200).then_some(()).ok_or(answer.text)
-    })
-    .await;
+    whoami(&cluster, &by_new).until(200, "").await;
     assert_eq!(
         whoami(&cluster, &by_old).await.status,
         401,
@@ -92,12 +76,7 @@ async fn a_token_that_is_not_good_is_refused_and_one_that_nobody_can_check_is_no
         assert_eq!(answer.problem().field.as_deref(), Some("Authorization"), "{name}");
     }
     let unsure = whoami(&cluster, &signer.token(&away.claims())).await;
-    assert_eq!(
-        unsure.problem().kind(),
-        Some(ProblemType::IssuerUnavailable),
-        "{}",
-        unsure.text
-    );
+    unsure.assert_problem(ProblemType::IssuerUnavailable);
     assert!(!unsure.header("retry-after").is_empty());
     assert_eq!(whoami(&cluster, &signer.token(&good)).await.status, 200);
 }

@@ -6,37 +6,14 @@ use confman_api::problem::ProblemType;
 use confman_core::access::Role;
 use confman_node::auth::api_keys::{digest_of, generate};
 use confman_node::net::tls::Holder;
-use reqwest::Method;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls::{ClientConfig, RootCertStore};
+use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use crate::certificates::{Authority, Identity};
+use crate::certificates::{Authority, Identity, tls_client};
 use crate::cluster::{Cluster, INTERNAL, PEER, Settings};
-use crate::http::{Call, get};
-use crate::wait::eventually;
 use crate::workflow::APPS;
-
-/// Trusts the cluster's CA and shows `identity`, if any.
-fn client(cluster: &Cluster, identity: Option<&Identity>) -> Arc<ClientConfig> {
-    let mut roots = RootCertStore::empty();
-    let authority = CertificateDer::from_pem_slice(cluster.authority.certificate().as_bytes());
-    roots.add(authority.expect("a certificate")).expect("a CA");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .expect("ring speaks TLS")
-        .with_root_certificates(roots);
-    let Some(identity) = identity else {
-        return Arc::new(builder.with_no_client_auth());
-    };
-    let chain = vec![CertificateDer::from_pem_slice(identity.certificate.as_bytes()).expect("a certificate")];
-    let key = PrivateKeyDer::from_pem_slice(identity.key.as_bytes()).expect("a key");
-    Arc::new(builder.with_client_auth_cert(chain, key).expect("they belong together"))
-}
 
 /// True if the node on `port` answers anything inside of the connection. A client of TLS 1.3 learns only then whether
 /// its certificate was accepted (RFC 8446 section 4.4.2.4).
@@ -45,10 +22,8 @@ pub(crate) async fn is_let_in(cluster: &Cluster, port: u16, identity: Option<&Id
         .await
         .expect("the port is open");
     let name = ServerName::from(cluster.ip(0));
-    let Ok(mut stream) = TlsConnector::from(client(cluster, identity))
-        .connect(name, stream)
-        .await
-    else {
+    let connector = TlsConnector::from(Arc::new(tls_client(Some(&cluster.authority), identity)));
+    let Ok(mut stream) = connector.connect(name, stream).await else {
         return false;
     };
     let request = b"GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
@@ -113,41 +88,26 @@ async fn the_leader_authenticates_again_what_a_follower_forwards() {
     for index in 0..3 {
         cluster.start_node(index);
     }
-    cluster.bootstrap().await;
+    cluster.bootstrap(&cluster.initialise()).await;
     let roles = [(Role::Publisher, "key:reader"), (Role::Publisher, "key:late")];
-    let declaration = cluster.stamper.declare(APPS, "/apps", &roles, None);
-    let declared = cluster.courier_for_all().declare_namespace(&declaration).await;
-    let index = declared.expect("root may declare a namespace").position.index;
+    let index = cluster.declare(APPS, "/apps", &roles).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     cluster.wait_applied(follower, index).await;
 
     let late = generate("test").expect("randomness is there");
     let give = |node: u8| std::fs::write(folders[usize::from(node)].join("late"), digest_of(&late).to_string());
     give(follower).expect("the key can be written");
-    let put = async |key: &str| {
-        let url = format!("http://{}/api/v1/config/apps/colour", cluster.http_address(follower));
-        let call = Call::new(Method::PUT, url, Some(key)).body("text/plain", "blue");
-        call.send().await.expect("an answer")
-    };
-    let whoami = format!("http://{}/api/v1/whoami", cluster.http_address(follower));
-    eventually("the follower knows the key", async || {
-        let answer = get(&whoami, Some(&late)).await?;
-        (answer.status == 200).then_some(()).ok_or(answer.text)
-    })
-    .await;
+    let api = cluster.api(follower);
+    let put = |key: &str| api.with_key(key).put_text("/config/apps/colour", "blue");
+    api.with_key(&late).get("/whoami").until(200, "").await;
     let refused = put(&late).await.problem();
     assert_eq!(refused.kind(), Some(ProblemType::Unauthorized), "{refused:?}");
     assert!(refused.detail.contains("leader"), "{}", refused.detail);
     assert_eq!(put(&cluster.reader_key).await.status, 200);
 
     give(leader).expect("the key can be written");
-    eventually("the leader knows the key", async || {
-        let answer = put(&late).await;
-        (answer.status == 200).then_some(()).ok_or(answer.text)
-    })
-    .await;
+    put(&late).until(200, "").await;
     for node in [leader, follower] {
-        let log = std::fs::read_to_string(cluster.path(&format!("log-{node}"))).expect("the log is there");
-        assert!(!log.contains(&late), "a key is never logged");
+        assert!(!cluster.log(node).contains(&late), "a key is never logged");
     }
 }

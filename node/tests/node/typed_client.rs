@@ -4,8 +4,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use confman_api::client::{
-    AuditOrder, AuditQuery, Client, ClientError, ClientOptions, Credential, Governed, KeyFilter, NewValue,
-    RequestFilter, RolledBack, WaitedChange,
+    AuditOrder, AuditQuery, Client, ClientError, Governed, KeyFilter, NewValue, RequestFilter, RolledBack, WaitedChange,
 };
 use confman_api::cluster::MembershipState;
 use confman_api::config::MetaPatch;
@@ -25,6 +24,7 @@ use confman_core::publish_request::{Operation, RequestState};
 use serde_json::value::RawValue;
 
 use crate::dev_mode::read_welcome;
+use crate::http::typed_client;
 use crate::process::{PROGRAM, Process};
 
 /// One node in dev mode, and who calls it.
@@ -43,13 +43,7 @@ impl Dev {
         command.args(["dev", "--port", "0"]).stdout(Stdio::piped());
         let mut process = Process::start(command, &folder.path().join("log"));
         let welcome = read_welcome(&mut process);
-        let program = Client::new(&ClientOptions {
-            endpoints: vec![welcome.url],
-            credential: Credential::ApiKey(welcome.key),
-            ca_pem: None,
-            timeout: Duration::from_mins(1),
-        });
-        let program = program.expect("a client");
+        let program = typed_client(&[welcome.url], &welcome.key, Duration::from_mins(1));
         let person = |authorization: &str| {
             let token = authorization.strip_prefix("Bearer ").expect("a bearer token");
             program.with_token(token)

@@ -1,6 +1,8 @@
 //! What namespaces see, what keys were, and what waits to be approved: the reading routes beside `/config`.
 
-use confman_api::client::{Client, ClientOptions, CourierClient, Credential, RequestFilter};
+use std::time::Duration;
+
+use confman_api::client::{Client, CourierClient, RequestFilter};
 use confman_api::listing::Paging;
 use confman_api::publish_request::PublishRequestItem;
 use confman_api::reading::ViewRepresentation;
@@ -11,7 +13,7 @@ use confman_core::publish_request::{Decision, RequestState};
 use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call};
+use crate::http::{Call, typed_client};
 use crate::workflow::{APPS, declare_apps, publish, reader, request_of};
 
 /// `/apps`, `/apps/web` and `/apps/web/eu` without approval. The reader key publishes in all of them, the stranger key views
@@ -23,17 +25,11 @@ pub(crate) struct Tree {
 impl Tree {
     pub(crate) async fn new() -> Self {
         let cluster = Cluster::running(Settings::nodes(1).direct_writes()).await;
-        let courier = cluster.courier(0);
-        let publisher = (Role::Publisher, "key:reader");
-        let viewer = (Role::Viewer, "key:stranger");
-        for (name, path, roles) in [
-            (APPS, "/apps", vec![publisher]),
-            ("web", "/apps/web", Vec::new()),
-            ("eu", "/apps/web/eu", vec![viewer]),
-        ] {
-            let body = cluster.stamper.declare(name, path, &roles, None);
-            courier.declare_namespace(&body).await.expect("root may declare");
-        }
+        cluster.declare(APPS, "/apps", &[(Role::Publisher, "key:reader")]).await;
+        cluster.declare("web", "/apps/web", &[]).await;
+        cluster
+            .declare("eu", "/apps/web/eu", &[(Role::Viewer, "key:stranger")])
+            .await;
         let tree = Self { cluster };
         for (path, json) in [
             ("/apps/colour", "\"blue\""),
@@ -47,34 +43,20 @@ impl Tree {
         tree
     }
 
-    pub(crate) fn url(&self, path: &str) -> String {
-        format!("http://{}/api/v1{path}", self.cluster.http_address(0))
-    }
-
     pub(crate) async fn put(&self, path: &str, json: &str) {
-        let call = Call::new(
-            Method::PUT,
-            self.url(&format!("/config{path}")),
-            Some(&self.cluster.reader_key),
-        );
-        let written = call.body("application/json", json).send().await.expect("an answer");
-        assert_eq!(written.status, 200, "{}", written.text);
+        let call = self.cluster.api(0).call(Method::PUT, &format!("/config{path}"));
+        call.body("application/json", json).await.assert_status(200);
     }
 
     /// As the caller who may read `/apps/web/eu` and nothing else.
-    pub(crate) async fn get(&self, path: &str, accept: &str) -> Answer {
-        let call = Call::new(Method::GET, self.url(path), Some(&self.cluster.stranger_key));
-        call.header("accept", accept).send().await.expect("an answer")
+    pub(crate) fn get(&self, path: &str, accept: &str) -> Call {
+        let stranger = self.cluster.api(0).with_key(&self.cluster.stranger_key);
+        stranger.get(path).header("accept", accept)
     }
 
     fn client(&self) -> Client {
-        let options = ClientOptions {
-            endpoints: vec![format!("http://{}", self.cluster.http_address(0))],
-            credential: Credential::ApiKey(self.cluster.stranger_key.clone()),
-            ca_pem: None,
-            timeout: std::time::Duration::from_secs(30),
-        };
-        Client::new(&options).expect("the client can be built")
+        let url = format!("http://{}", self.cluster.http_address(0));
+        typed_client(&[url], &self.cluster.stranger_key, Duration::from_secs(30))
     }
 }
 
@@ -118,27 +100,14 @@ async fn a_namespace_sees_what_it_inherits_and_says_where_it_is_from() {
         .await;
     let one = one.expect("an answer").expect("it is inherited");
     assert_eq!((one.origin.as_str(), one.version), ("/apps", 1));
-    assert_eq!(
-        tree.get("/effective/apps/web", "*/*").await.problem().status,
-        404,
-        "no role there"
-    );
-    assert_eq!(
-        tree.get("/config/apps/limit", "*/*").await.problem().status,
-        404,
-        "nor by its own name"
-    );
-    assert_eq!(
-        tree.get("/effective/apps/web/eu/none", "*/*").await.problem().status,
-        404
-    );
-    assert_eq!(
-        tree.get("/effective/apps/web/eu/later/colour", "*/*")
-            .await
-            .problem()
-            .status,
-        404
-    );
+    for (path, why) in [
+        ("/effective/apps/web", "no role there"),
+        ("/config/apps/limit", "nor by its own name"),
+        ("/effective/apps/web/eu/none", "no such key"),
+        ("/effective/apps/web/eu/later/colour", "no such namespace"),
+    ] {
+        assert_eq!(tree.get(path, "*/*").await.problem().status, 404, "{why}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -176,20 +145,12 @@ async fn the_view_comes_in_pages_of_json_or_whole_as_a_file() {
         "each value names its origin"
     );
     let paged = tree.get("/effective/apps/web/eu?limit=3", "text/x-dotenv").await;
-    assert_eq!(paged.problem().field.as_deref(), Some("limit"));
+    paged.assert_field("limit");
 
     let text = tree.get("/effective/apps/web/eu/colour", "text/plain").await;
     assert_eq!((text.text.as_str(), text.header("confman-version")), ("red", "1"));
-    let call = Call::new(
-        Method::GET,
-        tree.url("/effective/apps/web/eu/colour"),
-        Some(&tree.cluster.stranger_key),
-    );
-    let unchanged = call
-        .header("if-none-match", text.header("etag"))
-        .send()
-        .await
-        .expect("an answer");
+    let call = tree.get("/effective/apps/web/eu/colour", "*/*");
+    let unchanged = call.header("if-none-match", text.header("etag")).await;
     assert_eq!(unchanged.status, 304);
 }
 
@@ -232,24 +193,16 @@ async fn a_history_is_newest_first_and_tells_what_changed() {
         .json();
     assert_eq!(rest["items"][0]["version"], 1);
 
-    let last = client
-        .version_diff(&eu, &vat, (None, None))
-        .await
-        .expect("an answer")
-        .expect("a difference");
+    let diff = async |from, to| {
+        let answer = client.version_diff(&eu, &vat, (from, to)).await;
+        answer.expect("an answer").expect("a difference")
+    };
+    let last = diff(None, None).await;
     assert_eq!((last.from, last.to, last.diff.entries.len()), (3, 4, 1));
     assert_eq!(last.diff.entries[0].pointer, "/rate");
-    let all = client
-        .version_diff(&eu, &vat, (Some(1), Some(4)))
-        .await
-        .expect("an answer")
-        .expect("a difference");
+    let all = diff(Some(1), Some(4)).await;
     assert_eq!(all.diff.entries.len(), 2);
-    let first = client
-        .version_diff(&eu, &vat, (None, Some(1)))
-        .await
-        .expect("an answer")
-        .expect("a difference");
+    let first = diff(None, Some(1)).await;
     assert_eq!((first.from, first.diff.entries[0].op.as_str()), (0, "add"));
     let gone = tree.get("/history/apps/web/eu/vat:diff?from=9", "*/*").await.problem();
     assert_eq!((gone.status, gone.field.as_deref()), (404, Some("from")));
@@ -326,10 +279,8 @@ async fn requests_are_listed_newest_first_by_whatever_is_asked() {
         "nothing waits for a key: it is no person"
     );
 
-    let get = async |query: &str, key: &str| {
-        let url = format!("http://{}/api/v1/publish-requests{query}", cluster.http_address(0));
-        crate::http::get(&url, Some(key)).await.expect("an answer")
-    };
+    let api = cluster.api(0);
+    let get = |query: &str, key: &str| api.with_key(key).get(&format!("/publish-requests{query}"));
     let first = get("?limit=3", &cluster.reader_key).await.json();
     let cursor = first["pagination"]["nextCursor"].as_str().expect("there is more");
     let rest = get(&format!("?limit=3&cursor={cursor}"), &cluster.reader_key)
@@ -337,7 +288,7 @@ async fn requests_are_listed_newest_first_by_whatever_is_asked() {
         .json();
     assert_eq!(rest["items"][0]["id"], "r1");
     let foreign = get(&format!("?state=Rejected&cursor={cursor}"), &cluster.reader_key).await;
-    assert_eq!(foreign.problem().field.as_deref(), Some("cursor"));
+    foreign.assert_field("cursor");
     let hidden = get("", &cluster.stranger_key).await.json();
     assert_eq!(
         hidden["items"],

@@ -3,20 +3,12 @@
 use std::time::Duration;
 
 use confman_api::client::WaitedChange;
-use confman_api::problem::{Problem, ProblemType};
+use confman_api::problem::ProblemType;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use reqwest::Method;
 
 use crate::catch_up::{cluster, write};
-use crate::cluster::{Cluster, Settings};
-use crate::http::{Call, get};
-use crate::wait::eventually;
+use crate::cluster::Settings;
 use crate::workflow::reader;
-
-pub(crate) async fn problem(cluster: &Cluster, path: &str) -> Problem {
-    let url = format!("http://{}/api/v1{path}", cluster.http_address(0));
-    get(&url, Some(&cluster.reader_key)).await.expect("an answer").problem()
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_waiting_read_answers_as_soon_as_its_key_has_changed() {
@@ -50,17 +42,12 @@ async fn a_waiting_read_answers_as_soon_as_its_key_has_changed() {
     // What has changed already is answered at once, and a listing waits for any of its keys.
     let at_once = wait(index, long).await.expect("an answer");
     assert!(matches!(at_once.change, WaitedChange::Found(_)), "{at_once:?}");
-    let base = format!("http://{}/api/v1/config/apps", cluster.http_address(0));
-    let listed = |query: String| {
-        let (url, key) = (format!("{base}{query}"), cluster.reader_key.clone());
-        async move { get(&url, Some(&key)).await.expect("an answer") }
-    };
-    assert_eq!(listed(format!("?wait=60s&index={index}")).await.status, 200);
-    assert_eq!(listed(format!("?wait=200ms&index={changed}")).await.status, 304);
-    assert_eq!(
-        listed(format!("?prefix=oth&wait=200ms&index={changed}")).await.status,
-        304
-    );
+    let listed = |query: String| cluster.api(0).get(&format!("/config/apps{query}"));
+    listed(format!("?wait=60s&index={index}")).await.assert_status(200);
+    listed(format!("?wait=200ms&index={changed}")).await.assert_status(304);
+    listed(format!("?prefix=oth&wait=200ms&index={changed}"))
+        .await
+        .assert_status(304);
     assert_eq!(
         listed(format!("?wait=60s&index={}", changed + 1_000)).await.status,
         200,
@@ -105,8 +92,9 @@ const REFUSED: &[(&str, u16, &str, &str)] = &[
 async fn what_cannot_be_watched_or_waited_for_is_refused_by_name() {
     let cluster = cluster(Settings::nodes(1)).await;
     write(&cluster, 0, "colour", "blue").await;
+    let api = cluster.api(0);
     for (path, status, kind, field) in REFUSED {
-        let problem = problem(&cluster, path).await;
+        let problem = api.get(path).await.problem();
         let name = problem.kind().expect("a known type").name();
         assert_eq!(
             (problem.status, name, problem.field.as_deref()),
@@ -114,15 +102,13 @@ async fn what_cannot_be_watched_or_waited_for_is_refused_by_name() {
             "{path}"
         );
     }
-    let url = format!("http://{}/api/v1/watch/apps", cluster.http_address(0));
     for (header, value, status) in [("last-event-id", "x.y", 400), ("accept", "application/json", 406)] {
-        let call = Call::new(Method::GET, url.clone(), Some(&cluster.reader_key)).header(header, value);
-        assert_eq!(call.send().await.expect("an answer").status, status, "{header}");
+        let call = api.get("/watch/apps").header(header, value);
+        assert_eq!(call.await.status, status, "{header}");
     }
     // What may not be read does not exist, however long one would wait for it.
     for path in ["/watch/apps", "/config/apps/colour?wait=60s&index=100000"] {
-        let url = format!("http://{}/api/v1{path}", cluster.http_address(0));
-        let hidden = get(&url, Some(&cluster.stranger_key)).await.expect("an answer");
+        let hidden = api.with_key(&cluster.stranger_key).get(path).await;
         assert_eq!(hidden.status, 404, "{path}: {}", hidden.text);
     }
 }
@@ -133,21 +119,13 @@ async fn a_read_that_names_its_largest_age_is_not_answered_from_an_older_state()
     let index = write(&cluster, 0, "colour", "blue").await;
     let survivor = cluster.follower().await;
     cluster.wait_applied(survivor, index).await;
-    let url = format!("http://{}/api/v1/config/apps/colour", cluster.http_address(survivor));
-    let key_of_reader = cluster.reader_key.clone();
-    let read = |query: &'static str| {
-        let (url, key) = (format!("{url}{query}"), key_of_reader.clone());
-        async move { get(&url, Some(&key)).await.expect("an answer") }
-    };
+    let api = cluster.api(survivor);
+    let read = |query: &str| api.get(&format!("/config/apps/colour{query}"));
     assert_eq!(read("?maxAge=30s").await.status, 200, "leaders are heard all the time");
     for node in (0..3).filter(|node| *node != survivor) {
         cluster.kill(node);
     }
-    let refused = eventually("what the survivor has is old", async || {
-        let answer = read("?maxAge=1s").await;
-        (answer.status == 503).then(|| answer.problem()).ok_or(answer.status)
-    })
-    .await;
+    let refused = read("?maxAge=1s").until(503, "").await.problem();
     assert_eq!(refused.kind(), Some(ProblemType::TooStale), "{refused:?}");
     assert_eq!(refused.field.as_deref(), Some("maxAge"));
     assert!(refused.detail.contains("ms old"), "{refused:?}");

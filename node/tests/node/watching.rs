@@ -5,20 +5,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use confman_api::client::{Client, ClientOptions, Credential, WatchOptions, Watched};
+use confman_api::client::{WatchOptions, Watched};
 use confman_api::limits;
 use confman_api::watch::ChangeKind;
 use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
-use reqwest::Method;
 use serde_json::json;
+use tokio::task::JoinSet;
 
-use crate::catch_up::{cluster, write};
+use crate::catch_up::{cluster, try_write, write};
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Call, get};
-use crate::metrics::metric;
+use crate::http::typed_client;
+use crate::metrics::wait_metric;
 use crate::streams::{Event, Request, Stream};
-use crate::wait::eventually;
 use crate::workflow::{APPS, declare_apps, publish};
 
 /// Declares `path` once more with these roles, as an object that was made again may.
@@ -106,22 +105,9 @@ async fn a_stream_tells_what_it_was_asked_for_in_log_order() {
 #[tokio::test(flavor = "multi_thread")]
 async fn between_a_listing_and_a_stream_from_its_index_nothing_is_missed() {
     let cluster = cluster(Settings::nodes(1)).await;
-    let base = format!("http://{}/api/v1/config/apps", cluster.http_address(0));
-    let writing = Arc::new(AtomicBool::new(true));
-    let writers: Vec<_> = (0..4)
-        .map(|writer| {
-            tokio::spawn(write_until(
-                writing.clone(),
-                base.clone(),
-                cluster.reader_key.clone(),
-                writer,
-            ))
-        })
-        .collect();
+    let writers = Writers::start(&cluster, [0; 4]);
     for _ in 0..5 {
-        let listed = get(&format!("{base}?limit=1000"), Some(&cluster.reader_key))
-            .await
-            .expect("an answer");
+        let listed = cluster.api(0).get("/config/apps?limit=1000").await;
         let mut versions: BTreeMap<String, u64> = listed.json()["items"]
             .as_array()
             .expect("items")
@@ -143,38 +129,46 @@ async fn between_a_listing_and_a_stream_from_its_index_nothing_is_missed() {
             assert!(version <= known + 1, "version {version} follows {known}");
         }
     }
-    writing.store(false, Ordering::Relaxed);
-    for writer in writers {
-        writer.await.expect("the writer ends");
-    }
+    writers.stop().await;
 }
 
-/// Writes to keys of its own until told to stop; gives how often.
-async fn write_until(writing: Arc<AtomicBool>, base: String, key: String, writer: usize) -> u64 {
-    let mut written = 0;
-    while writing.load(Ordering::Relaxed) {
-        let url = format!("{base}/w{writer}-{}", written % 3);
-        let call = Call::new(Method::PUT, url, Some(&key)).body("text/plain", format!("{written}"));
-        let answer = call.send().await.expect("an answer");
-        assert_eq!(answer.status, 200, "{}", answer.text);
-        written += 1;
+/// Each writes to keys of its own until told to stop.
+struct Writers {
+    writing: Arc<AtomicBool>,
+    tasks: JoinSet<()>,
+}
+
+impl Writers {
+    /// One for each entry of `nodes`, which it writes to.
+    fn start(cluster: &Cluster, nodes: [u8; 4]) -> Self {
+        let (writing, mut tasks) = (Arc::new(AtomicBool::new(true)), JoinSet::new());
+        for (writer, node) in nodes.into_iter().enumerate() {
+            let (api, writing) = (cluster.api(node), writing.clone());
+            tasks.spawn(async move {
+                let mut written = 0_u64;
+                while writing.load(Ordering::Relaxed) {
+                    let path = format!("/config/apps/w{writer}-{}", written % 3);
+                    api.put_text(&path, written.to_string()).await.assert_status(200);
+                    written += 1;
+                }
+            });
+        }
+        Self { writing, tasks }
     }
-    written
+
+    async fn stop(self) {
+        self.writing.store(false, Ordering::Relaxed);
+        self.tasks.join_all().await;
+    }
 }
 
 /// Every change of `/apps` after `index`, as the audit has it.
 async fn audited(cluster: &Cluster, index: u64) -> Vec<String> {
-    let base = format!(
-        "http://{}/api/v1/audit/apps?order=oldest&limit=1000",
-        cluster.http_address(0)
-    );
     let mut found = Vec::new();
     let mut cursor = String::new();
     loop {
-        let page = get(&format!("{base}{cursor}"), Some(&cluster.reader_key))
-            .await
-            .expect("an answer")
-            .json();
+        let path = format!("/audit/apps?order=oldest&limit=1000{cursor}");
+        let page = cluster.api(0).get(&path).await.json();
         for event in page["items"].as_array().expect("items") {
             let at = event["position"]["index"].as_u64().expect("an index");
             if at > index && event["action"] == "config.unreviewed" {
@@ -192,24 +186,12 @@ async fn audited(cluster: &Cluster, index: u64) -> Vec<String> {
 async fn every_change_is_told_once_and_in_order_however_often_the_stream_is_cut() {
     let cluster = cluster(Settings::nodes(3)).await;
     let began = write(&cluster, 0, "first", "x").await;
-    for node in 0..3 {
-        cluster.wait_applied(node, began).await;
-    }
-    let writing = Arc::new(AtomicBool::new(true));
-    let writers: Vec<_> = (0..4_u8)
-        .map(|writer| {
-            let base = format!("http://{}/api/v1/config/apps", cluster.http_address(writer % 3));
-            let key = cluster.reader_key.clone();
-            tokio::spawn(write_until(writing.clone(), base, key, usize::from(writer)))
-        })
-        .collect();
+    cluster.wait_all_applied(began).await;
+    let writers = Writers::start(&cluster, [0, 1, 2, 0]);
     // Several readers, each cut at other places: after some events, or in the middle of some bytes.
     let readers = (0..4_u32).map(|reader| read_with_cuts(&cluster, began, reader));
     let told = futures::future::join_all(readers).await;
-    writing.store(false, Ordering::Relaxed);
-    for writer in writers {
-        writer.await.expect("the writer ends");
-    }
+    writers.stop().await;
     for node in 0..3 {
         let last = cluster.status(node).await.expect("the status").last_log_index;
         cluster.wait_applied(node, last).await;
@@ -247,13 +229,7 @@ async fn a_typed_watch_goes_on_on_another_node_when_its_own_dies() {
     let mut cluster = cluster(Settings::nodes(3)).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     let endpoints = [follower, leader].map(|node| format!("http://{}", cluster.http_address(node)));
-    let options = ClientOptions {
-        endpoints: endpoints.to_vec(),
-        credential: Credential::ApiKey(cluster.reader_key.clone()),
-        ca_pem: None,
-        timeout: Duration::from_secs(10),
-    };
-    let client = Client::new(&options).expect("a client");
+    let client = typed_client(&endpoints, &cluster.reader_key, Duration::from_secs(10));
     let mut watch = client.watch(WatchOptions {
         namespace: NamespacePath::parse("/apps").expect("a path"),
         recursive: false,
@@ -269,8 +245,7 @@ async fn a_typed_watch_goes_on_on_another_node_when_its_own_dies() {
     write(&cluster, leader, "colour", "between").await;
     told.push(change(watch.next().await));
     // A node that is told to stop ends its streams, and says so.
-    cluster.start_node(follower);
-    cluster.wait_ready(follower).await;
+    cluster.start_ready(follower).await;
     write(&cluster, leader, "colour", "after").await;
     told.push(change(watch.next().await));
     assert_eq!(told, ["\"before\"", "\"between\"", "\"after\""]);
@@ -314,24 +289,14 @@ async fn a_stream_ends_when_the_right_to_it_does() {
     let (mut own, _) = Request::new(&cluster, "/apps").open(&cluster).await;
     let (mut below, _) = Request::new(&cluster, "/apps/web").open(&cluster).await;
     declare_again(&cluster, APPS, "/apps", &[(Role::Viewer, "key:reader")]).await;
-    write_refused(&cluster).await;
+    // A weaker role ends no stream.
+    try_write(&cluster, 0, "colour", "x").await.assert_status(403);
     declare_again(&cluster, APPS, "/apps", &[]).await;
     for stream in [&mut own, &mut below] {
-        let last = stream.next().await.expect("a last event");
-        assert_eq!(
-            (last.name.as_str(), &last.data),
-            ("closed", &json!({"reason": "access-lost"}))
-        );
+        stream.assert_closed("access-lost").await;
         assert_eq!(stream.next().await, None, "and then it ends");
     }
-    assert_eq!(crate::waiting::problem(&cluster, "/watch/apps").await.status, 404);
-}
-
-/// A weaker role ends no stream.
-async fn write_refused(cluster: &Cluster) {
-    let url = format!("http://{}/api/v1/config/apps/colour", cluster.http_address(0));
-    let call = Call::new(Method::PUT, url, Some(&cluster.reader_key)).body("text/plain", "x");
-    assert_eq!(call.send().await.expect("an answer").status, 403);
+    assert_eq!(cluster.api(0).get("/watch/apps").await.problem().status, 404);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -342,11 +307,7 @@ async fn a_stream_is_never_silent_for_long_and_ends_when_its_key_is_withdrawn() 
     let silent = stream.heartbeat().await;
     assert!(silent <= heartbeat * 3 && silent >= heartbeat / 2, "{silent:?}");
     std::fs::remove_file(cluster.path("keys").join("reader")).expect("the key can be removed");
-    let last = stream.next().await.expect("a last event");
-    assert_eq!(
-        (last.name.as_str(), &last.data),
-        ("closed", &json!({"reason": "unauthorized"}))
-    );
+    stream.assert_closed("unauthorized").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -354,26 +315,14 @@ async fn a_node_that_is_told_to_stop_ends_its_streams_and_waiting_reads_at_once(
     let mut cluster = cluster(Settings::nodes(1)).await;
     let index = write(&cluster, 0, "colour", "blue").await;
     let (mut stream, _) = Request::new(&cluster, "/apps").open(&cluster).await;
-    let url = format!(
-        "http://{}/api/v1/config/apps/colour?wait=60s&index={index}",
-        cluster.http_address(0)
-    );
-    let key = cluster.reader_key.clone();
-    let waiting = tokio::spawn(async move { get(&url, Some(&key)).await });
-    eventually("both wait", async || {
-        let watchers = metric(&cluster, 0, "confman_watchers").await?;
-        (watchers == 2).then_some(()).ok_or(watchers.to_string())
-    })
-    .await;
+    let path = format!("/config/apps/colour?wait=60s&index={index}");
+    let waiting = tokio::spawn(cluster.api(0).get(&path).send());
+    wait_metric(&cluster, 0, "confman_watchers", |watchers| watchers == 2).await;
     let status = cluster.process(0).stop("-TERM").await;
     assert_eq!(status.code(), Some(0));
-    let last = stream.next().await.expect("a last event");
-    assert_eq!(
-        (last.name.as_str(), &last.data),
-        ("closed", &json!({"reason": "stopping"}))
-    );
+    stream.assert_closed("stopping").await;
     assert_eq!(waiting.await.expect("it ends").expect("an answer").status, 304);
-    let log = std::fs::read_to_string(cluster.path("log-0")).expect("the log is there");
+    let log = cluster.log(0);
     assert!(!log.contains("did not end in time"), "{log}");
 }
 
@@ -422,7 +371,7 @@ async fn one_principal_has_so_many_watches_and_no_more() {
         assert_eq!(answer.status().as_u16(), 200);
         open.push(answer);
     }
-    let refused = get(&url, Some(&cluster.reader_key)).await.expect("an answer");
+    let refused = cluster.api(0).get("/watch/apps").await;
     assert!(!refused.header("retry-after").is_empty());
     let refused = refused.problem();
     assert_eq!(
@@ -444,9 +393,5 @@ async fn one_principal_has_so_many_watches_and_no_more() {
         }
     }
     open.clear();
-    eventually("the places are free again", async || {
-        let watchers = metric(&cluster, 0, "confman_watchers").await?;
-        (watchers == 0).then_some(()).ok_or(watchers.to_string())
-    })
-    .await;
+    wait_metric(&cluster, 0, "confman_watchers", |watchers| watchers == 0).await;
 }

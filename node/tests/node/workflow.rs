@@ -1,6 +1,6 @@
 //! The main job over HTTP: submit, approve, read.
 
-use confman_api::client::{Client, ClientError, ClientOptions, CourierClient, Credential};
+use confman_api::client::{Client, ClientError, CourierClient};
 use confman_api::internal::RequestReference;
 use confman_api::reading::Consistency;
 use confman_core::access::Role;
@@ -11,7 +11,7 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::get;
+use crate::http::typed_client;
 
 /// Name of the object that declares `/apps`.
 pub(crate) const APPS: &str = "apps";
@@ -24,9 +24,7 @@ pub(crate) async fn declare_apps(cluster: &Cluster) {
         (Role::Publisher, "user:bob"),
         (Role::Publisher, "user:cyd"),
     ];
-    let body = cluster.stamper.declare(APPS, "/apps", &roles, None);
-    let declared = cluster.courier_for_all().declare_namespace(&body).await;
-    declared.expect("root may declare a namespace");
+    cluster.declare(APPS, "/apps", &roles).await;
 }
 
 /// Submits by ada and approves by bob; gives the published request and its log index.
@@ -57,13 +55,8 @@ pub(crate) fn request_of(outcome: Outcome) -> PublishRequest {
 }
 
 pub(crate) fn reader(cluster: &Cluster, index: u8) -> Client {
-    let options = ClientOptions {
-        endpoints: vec![format!("http://{}", cluster.http_address(index))],
-        credential: Credential::ApiKey(cluster.reader_key.clone()),
-        ca_pem: None,
-        timeout: std::time::Duration::from_secs(30),
-    };
-    Client::new(&options).expect("the client can be built")
+    let url = format!("http://{}", cluster.http_address(index));
+    typed_client(&[url], &cluster.reader_key, std::time::Duration::from_secs(30))
 }
 
 /// The value of a key of `/apps` on node `index`, as JSON text.
@@ -162,36 +155,22 @@ async fn a_list_of_large_requests_comes_in_several_pages() {
 }
 
 async fn shown_to_readers(cluster: &Cluster, index: u8) {
-    let base = format!("http://{}/api/v1", cluster.http_address(index));
-    let key = Some(cluster.reader_key.as_str());
-    let request = get(
-        &format!("{base}/publish-requests/request-1?consistency=linearizable"),
-        key,
-    )
-    .await;
-    let request = request.expect("an answer").json();
+    let api = cluster.api(index);
+    let path = "/publish-requests/request-1?consistency=linearizable";
+    let request = api.get(path).await.json();
     assert_eq!(request["state"], "Published");
     assert_eq!(request["approvers"], serde_json::json!(["user:bob"]));
     assert_eq!(request["value"], 1000);
 
-    let audit = get(&format!("{base}/audit/apps?order=oldest"), key)
-        .await
-        .expect("an answer")
-        .json();
-    let actions: Vec<_> = audit["items"]
-        .as_array()
-        .expect("items")
-        .iter()
-        .map(|event| event["action"].clone())
-        .collect();
+    let audit = api.get("/audit/apps?order=oldest").await;
     let expected = [
         "namespace.created",
         "request.submitted",
         "request.approved",
         "config.published",
     ];
-    assert_eq!(actions, expected);
-    chain_holds(&audit["items"]);
+    assert_eq!(audit.of_items("action"), expected);
+    chain_holds(&audit.json()["items"]);
 }
 
 /// Every event names the hash of the one before, and its own.
@@ -209,25 +188,12 @@ fn chain_holds(items: &serde_json::Value) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_linearizable_read_on_a_follower_sees_the_last_acknowledged_write() {
-    let cluster = Cluster::running(Settings::nodes(3).direct_writes()).await;
-    let roles = [(Role::Publisher, "key:reader")];
-    let body = cluster.stamper.declare(APPS, "/apps", &roles, None);
-    cluster
-        .courier_for_all()
-        .declare_namespace(&body)
-        .await
-        .expect("root may declare a namespace");
+    let cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
     let leader = cluster.leader().await;
     let follower = cluster.follower().await;
     for number in 0..50 {
-        let url = format!("http://{}/api/v1/config/apps/counter", cluster.http_address(leader));
-        let call = crate::http::Call::new(reqwest::Method::PUT, url, Some(&cluster.reader_key));
-        let written = call
-            .body("application/json", number.to_string())
-            .send()
-            .await
-            .expect("an answer");
-        assert_eq!(written.status, 200, "{}", written.text);
+        let written = cluster.api(leader).put("/config/apps/counter", number).await;
+        written.assert_status(200);
         let seen = read_value(&cluster, follower, "counter", "linearizable").await;
         assert_eq!(seen, Some(number.to_string()));
     }

@@ -10,15 +10,14 @@ use confman_core::webhook::{Delivery, TargetHealth};
 use confman_node::node::Node;
 use confman_node::tasks::webhooks::Options;
 use confman_node::tasks::webhooks::address::AddressRules;
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::receiver::{Answer, Got, Receiver};
 use super::verify::is_signed;
-use crate::http::Call;
+use crate::http::Api;
 use crate::wait::eventually;
 
-pub(super) const KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
+const KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
 pub(super) const SIGNING_KEY: &str = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 
 pub(super) async fn start(folder: &Path) -> Node {
@@ -38,11 +37,15 @@ pub(super) async fn start(folder: &Path) -> Node {
     started.expect("the node starts")
 }
 
+pub(super) fn api(node: &Node) -> Api {
+    Api::anonymous(node.addresses().http).with_key(KEY)
+}
+
 pub(super) fn target(name: &str, receiver: &Receiver) -> Value {
     json!({"name": name, "url": format!("http://{}/in", receiver.address), "secret": "hook"})
 }
 
-async fn declare(node: &Node, webhooks: Value) {
+pub(super) async fn declare(node: &Node, webhooks: Value) {
     settle(node, json!({"governance": {"inherit": true}, "webhooks": webhooks})).await;
 }
 
@@ -63,11 +66,7 @@ pub(super) fn teams() -> NamespacePath {
 }
 
 pub(super) async fn publish(node: &Node, value: &str) {
-    let url = format!("http://{}/api/v1/config/teams/motto", node.addresses().http);
-    let body = Value::from(value).to_string();
-    let call = Call::new(Method::PUT, url, Some(KEY)).body("application/json", body);
-    let written = call.send().await.expect("an answer");
-    assert_eq!(written.status, 200, "{}", written.text);
+    api(node).put("/config/teams/motto", value).await.assert_status(200);
 }
 
 async fn first_of(receiver: &Receiver) -> Got {

@@ -4,20 +4,18 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, Timestamp};
 use confman_node::node::Node;
 use confman_node::time::now;
-use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::outbox::{KEY, publish, settle, start, target, teams};
+use super::outbox::{api, publish, settle, start, target, teams};
 use super::receiver::{Answer, Receiver};
-use crate::http::Call;
+use crate::http::get;
 use crate::wait::eventually;
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 
 async fn due_header(node: &Node) -> String {
-    let url = format!("http://{}/api/v1/config/teams/motto", node.addresses().http);
-    let read = Call::new(Method::GET, url, Some(KEY)).send().await.expect("an answer");
-    assert_eq!(read.status, 200, "{}", read.text);
+    let read = api(node).get("/config/teams/motto").await;
+    read.assert_status(200);
     read.header("confman-rotation-due").to_owned()
 }
 
@@ -53,12 +51,8 @@ async fn an_old_value_is_reported_to_readers_and_once_to_webhooks_until_it_is_re
     look_in(&node, 31).await;
     let since = due_header(&node).await;
     assert!(Timestamp::parse(&since).is_ok_and(|since| since > now()), "{since}");
-    let exposed = Call::new(
-        Method::GET,
-        format!("http://{}/metrics", node.addresses().metrics),
-        None,
-    );
-    let exposed = exposed.send().await.expect("an answer").text;
+    let url = format!("http://{}/metrics", node.addresses().metrics);
+    let exposed = get(&url, None).await.expect("an answer").text;
     assert!(exposed.contains("confman_rotation_due_keys 1\n"), "{exposed}");
     let state = node.app().reader.state();
     let live = state.live(&teams(), &ConfigKey::parse("motto").expect("a key"));

@@ -6,20 +6,18 @@ use confman_node::node::Node;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::outbox::{KEY, SIGNING_KEY, publish, settle, start, target};
+use super::outbox::{SIGNING_KEY, api, declare, publish, start, target};
 use super::receiver::{Answer as Reply, Receiver};
 use crate::cluster::{Cluster, Settings};
-use crate::http::{Answer, Call, get};
+use crate::http::{Answer, get};
 use crate::wait::eventually;
 use crate::workflow::APPS;
 
-fn url(node: &Node) -> String {
-    format!("http://{}/api/v1/namespaces/teams:webhooks", node.addresses().http)
-}
+const WEBHOOKS: &str = "/namespaces/teams:webhooks";
 
 async fn read(node: &Node) -> Answer {
-    let read = get(&url(node), Some(KEY)).await.expect("an answer");
-    assert_eq!(read.status, 200, "{}", read.text);
+    let read = api(node).get(WEBHOOKS).await;
+    read.assert_status(200);
     read
 }
 
@@ -35,8 +33,7 @@ async fn status_once(node: &Node, state: &str) -> Value {
 /// A node that tells `receiver` about `/teams`.
 async fn telling(folder: &std::path::Path, receiver: &Receiver) -> Node {
     let node = start(folder).await;
-    let webhooks = json!([target("hook", receiver)]);
-    settle(&node, json!({"governance": {"inherit": true}, "webhooks": webhooks})).await;
+    declare(&node, json!([target("hook", receiver)])).await;
     node
 }
 
@@ -72,11 +69,12 @@ async fn a_target_is_untried_then_healthy_and_what_is_read_can_be_sent_back() {
         "{}",
         shown.text
     );
-    let back = Call::new(Method::PUT, url(&node), Some(KEY))
+    let back = api(&node)
+        .call(Method::PUT, WEBHOOKS)
         .header("if-match", shown.header("etag"))
-        .body("application/json", shown.text.clone());
-    let back = back.send().await.expect("an answer");
-    assert_eq!(back.status, 200, "{}", back.text);
+        .body("application/json", shown.text.clone())
+        .await;
+    back.assert_status(200);
     assert_eq!(read(&node).await.json()["webhooks"], shown.json()["webhooks"]);
     node.stop().await;
 }
@@ -125,14 +123,10 @@ async fn a_target_that_wants_no_more_is_shown_as_gone() {
 #[tokio::test(flavor = "multi_thread")]
 async fn viewers_are_refused_and_strangers_find_nothing() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
-    let roles = [(Role::Viewer, "key:reader")];
-    let body = cluster.stamper.declare(APPS, "/apps", &roles, None);
-    let declared = cluster.courier(0).declare_namespace(&body).await;
-    declared.expect("root may declare a namespace");
-    let url = format!("http://{}/api/v1/namespaces/apps", cluster.http_address(0));
+    cluster.declare(APPS, "/apps", &[(Role::Viewer, "key:reader")]).await;
     for (key, whole, webhooks) in [(&cluster.reader_key, 200, 403), (&cluster.stranger_key, 404, 404)] {
-        for (path, expected) in [(url.clone(), whole), (format!("{url}:webhooks"), webhooks)] {
-            let answer = get(&path, Some(key)).await.expect("an answer");
+        for (path, expected) in [("/namespaces/apps", whole), ("/namespaces/apps:webhooks", webhooks)] {
+            let answer = cluster.api(0).with_key(key).get(path).await;
             assert_eq!(answer.status, expected, "{path}: {}", answer.text);
         }
     }
