@@ -29,11 +29,13 @@ async fn append(store: &mut Store, indexes: std::ops::Range<u64>) {
 }
 
 /// A store with a hundred entries and a vote; the floor knows of all of it.
-async fn filled(folder: &Path) {
-    let mut store = open(folder);
+async fn filled() -> TempDir {
+    let place = folder();
+    let mut store = open(place.path());
     store.log.save_vote(&Vote::new(1, 1)).await.expect("a vote");
     append(&mut store, 0..100).await;
     store.log.close().await.expect("a clean end");
+    place
 }
 
 /// The floor of entries is written when the store is closed, and not before.
@@ -66,8 +68,7 @@ async fn last_index(store: &mut Store) -> Option<u64> {
 
 #[tokio::test]
 async fn flipped_bit_in_the_middle_of_the_wal_is_refused() {
-    let place = folder();
-    filled(place.path()).await;
+    let place = filled().await;
     let wal = newest_wal(place.path());
     let pristine = fs::read(&wal).expect("the WAL");
     let written = pristine.iter().rposition(|byte| *byte != 0).expect("something") + 1;
@@ -90,8 +91,7 @@ async fn flipped_bit_in_the_middle_of_the_wal_is_refused() {
 
 #[tokio::test]
 async fn torn_end_of_the_wal_that_nobody_acknowledged_is_dropped() {
-    let place = folder();
-    filled(place.path()).await;
+    let place = filled().await;
     let wal = newest_wal(place.path());
     let before = fs::metadata(&wal).expect("the WAL").len();
     let mut store = confman_store::open(place.path(), &lazy_floor()).expect("the folder opens");
@@ -113,8 +113,7 @@ async fn torn_end_of_the_wal_that_nobody_acknowledged_is_dropped() {
 
 #[tokio::test]
 async fn cut_wal_behind_the_floor_is_refused() {
-    let place = folder();
-    filled(place.path()).await;
+    let place = filled().await;
     let wal = newest_wal(place.path());
     let length = fs::metadata(&wal).expect("the WAL").len();
     let file = OpenOptions::new().write(true).open(&wal).expect("the WAL");
@@ -129,8 +128,7 @@ async fn cut_wal_behind_the_floor_is_refused() {
 
 #[tokio::test]
 async fn missing_wal_behind_the_floor_is_refused() {
-    let place = folder();
-    filled(place.path()).await;
+    let place = filled().await;
     for wal in wal_files(place.path()) {
         fs::remove_file(wal).expect("removed");
     }
@@ -145,8 +143,7 @@ async fn missing_wal_behind_the_floor_is_refused() {
 
 #[tokio::test]
 async fn missing_log_is_refused() {
-    let place = folder();
-    filled(place.path()).await;
+    let place = filled().await;
     fs::remove_dir_all(place.path().join("log")).expect("removed");
     let refused = try_open(place.path()).err().expect("an error");
     assert!(
@@ -197,8 +194,7 @@ async fn floor_is_written_soon_after_the_last_entry_without_a_clean_end() {
 
 #[tokio::test]
 async fn damaged_floor_is_refused() {
-    let place = folder();
-    filled(place.path()).await;
+    let place = filled().await;
     let floor = place.path().join("floor");
     let file = OpenOptions::new().write(true).open(&floor).expect("the floor");
     file.write_all_at(&[0xff; 8192], 0).expect("damaged");
@@ -211,8 +207,7 @@ async fn damaged_floor_is_refused() {
 
 #[tokio::test]
 async fn damaged_or_missing_identity_is_refused() {
-    let place = folder();
-    filled(place.path()).await;
+    let place = filled().await;
     let identity = place.path().join("identity");
     let mut bytes = fs::read(&identity).expect("the identity");
     bytes[10] ^= 1;
