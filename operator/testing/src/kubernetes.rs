@@ -6,12 +6,14 @@ use std::process::Command;
 use confman_crds::manifest;
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::api::{ObjectMeta, Patch, PatchParams, PostParams};
+use kube::api::{Patch, PatchParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Api, Client, Config, ResourceExt as _};
+use serde_json::json;
 use tokio::sync::OnceCell;
 
-use crate::wait::eventually;
+use crate::api::ApiExt as _;
+use crate::wait::{ensure, eventually};
 
 static RUNNING: OnceCell<PathBuf> = OnceCell::const_new();
 
@@ -37,17 +39,8 @@ pub async fn client(user: &str) -> Client {
 pub async fn namespace(client: &Client) -> String {
     let unique = uuid::Uuid::new_v4().simple().to_string();
     let name = format!("t-{}", &unique[..8]);
-    let namespace = Namespace {
-        metadata: ObjectMeta {
-            name: Some(name.clone()),
-            ..ObjectMeta::default()
-        },
-        ..Namespace::default()
-    };
     let api = Api::<Namespace>::all(client.clone());
-    api.create(&PostParams::default(), &namespace)
-        .await
-        .expect("a namespace can be made");
+    api.must_create(json!({"metadata": {"name": name}})).await;
     name
 }
 
@@ -84,18 +77,13 @@ async fn install_crds(path: &Path) {
         })
         .await;
         eventually("a definition is served", async || {
-            let conditions = api.get(&name).await.ok().and_then(|found| found.status?.conditions);
-            let established = |found: &Vec<_>| is_established(found);
-            conditions.filter(established).ok_or("not yet")
+            let found = api.get(&name).await.ok();
+            let conditions = found.and_then(|found| found.status?.conditions).unwrap_or_default();
+            let is_established = conditions
+                .iter()
+                .any(|found| found.type_ == "Established" && found.status == "True");
+            ensure(is_established, conditions)
         })
         .await;
     }
-}
-
-fn is_established(
-    conditions: &[k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinitionCondition],
-) -> bool {
-    conditions
-        .iter()
-        .any(|condition| condition.type_ == "Established" && condition.status == "True")
 }

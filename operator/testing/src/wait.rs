@@ -17,3 +17,8 @@ pub async fn eventually<T, E: Debug>(what: &str, mut ask: impl AsyncFnMut() -> R
         tokio::time::sleep(PAUSE).await;
     }
 }
+
+/// For [`eventually`]: goes on waiting unless it `is_so`, with what is `seen` to show when patience ends.
+pub fn ensure<E>(is_so: bool, seen: E) -> Result<(), E> {
+    if is_so { Ok(()) } else { Err(seen) }
+}

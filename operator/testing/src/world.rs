@@ -3,14 +3,19 @@
 //! ada edits and may approve, bob and cleo approve, dan edits only, mallory may do nothing, platform governs.
 
 use confman_api::internal::StampKey;
-use confman_crds::PublishRequest;
+use confman_crds::{ConfmanCluster, PublishRequest};
+use confman_operator::args::RunArgs;
 use k8s_openapi::api::authorization::v1::SubjectAccessReview;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
-use kube::api::{Patch, PatchParams, PostParams};
+use kube::api::{PatchParams, PostParams};
 use kube::{Api, Client};
 use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 
+use crate::api::{ApiExt as _, json_patch};
+use crate::nodes::Nodes;
 use crate::service::{WITHOUT_WEBHOOK, account, serving};
 use crate::wait::eventually;
 
@@ -32,6 +37,22 @@ pub fn refusal<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
     status.message.clone()
 }
 
+/// Asserts that the API server said no, with a message that contains `said`.
+#[track_caller]
+pub fn assert_refused<T: std::fmt::Debug>(result: kube::Result<T>, said: &str) {
+    let message = refusal(result);
+    assert!(message.contains(said), "{said:?} is not in: {message}");
+}
+
+/// An approval of [`DIGEST`] by `user`, with `more` over what is usual.
+pub fn review(user: &str, more: &Value) -> Value {
+    let mut review = json!({"reviewer": user, "decision": "Approve", "reviewedDigest": DIGEST});
+    for (field, value) in more.as_object().expect("fields") {
+        review[field] = value.clone();
+    }
+    review
+}
+
 /// A valid spec.
 pub fn spec() -> Value {
     json!({"namespaceRef": {"name": "payments"}, "key": "api-version", "operation": "Put", "text": "v2"})
@@ -42,10 +63,7 @@ impl World {
     pub async fn new() -> Self {
         let world = Self::empty().await;
         world.create_cluster().await;
-        world
-            .create("platform", "confignamespaces", "payments", Self::payments())
-            .await
-            .expect("platform governs");
+        world.create_payments().await;
         world
     }
 
@@ -96,9 +114,7 @@ impl World {
     pub async fn label(&self, name: &str, value: Value) {
         let api = Api::<Namespace>::all(crate::kubernetes::client("admin").await);
         let label = json!({"metadata": {"labels": {name: value}}});
-        api.patch(&self.namespace, &PatchParams::default(), &Patch::Merge(&label))
-            .await
-            .expect("it can be labelled");
+        api.merge(&self.namespace, &label).await.expect("it can be labelled");
     }
 
     /// Gives `people` a role of the whole Kubernetes here.
@@ -109,11 +125,7 @@ impl World {
             .collect();
         let binding = json!({"metadata": {"name": role}, "subjects": subjects,
             "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role}});
-        let binding: RoleBinding = serde_json::from_value(binding).expect("a binding");
-        let api = Api::namespaced(crate::kubernetes::client("admin").await, &self.namespace);
-        api.create(&PostParams::default(), &binding)
-            .await
-            .expect("it can be bound");
+        self.api::<RoleBinding>("admin").await.must_create(binding).await;
     }
 
     /// Lets somebody write config namespaces and clusters here, status too, but not govern or manage.
@@ -121,22 +133,11 @@ impl World {
         let role = json!({"metadata": {"name": "writer"}, "rules": [{"apiGroups": ["confman.io"], "verbs": ["get", "create",
             "update", "patch", "delete"], "resources": ["confignamespaces", "confignamespaces/status", "confmanclusters",
             "confmanclusters/status"]}]});
-        let role: Role = serde_json::from_value(role).expect("a role");
         let binding = json!({"metadata": {"name": "writer"},
             "subjects": [{"apiGroup": "rbac.authorization.k8s.io", "kind": "User", "name": user}],
             "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": "writer"}});
-        let binding: RoleBinding = serde_json::from_value(binding).expect("a binding");
-        let params = PostParams::default();
-        self.api("admin")
-            .await
-            .create(&params, &role)
-            .await
-            .expect("it can be made");
-        self.api("admin")
-            .await
-            .create(&params, &binding)
-            .await
-            .expect("it can be bound");
+        self.api::<Role>("admin").await.must_create(role).await;
+        self.api::<RoleBinding>("admin").await.must_create(binding).await;
         self.wait_right(user, "delete", "confignamespaces").await;
     }
 
@@ -161,6 +162,46 @@ impl World {
         K: kube::Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
     {
         Api::namespaced(crate::kubernetes::client(user).await, &self.namespace)
+    }
+
+    /// The same as the operator.
+    pub async fn operator<K>(&self) -> Api<K>
+    where
+        K: kube::Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
+    {
+        let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
+        Api::namespaced(client, &self.namespace)
+    }
+
+    /// Runs an operator for this Kubernetes namespace, with the rights of the installed one, until the handle is dropped.
+    pub async fn operate(&self, nodes: &Nodes, unguarded: bool) -> AbortOnDropHandle<anyhow::Result<()>> {
+        let operator = "system:serviceaccount:confman-system:confman-operator";
+        self.bind("confman-cluster-host", &[operator]).await;
+        let args = RunArgs {
+            namespace: "confman-system".to_owned(),
+            watch_namespace: Some(self.namespace.clone()),
+            identity: "one".to_owned(),
+            observe_address: ([127, 0, 0, 1], 0).into(),
+            unguarded,
+            nodes: vec![nodes.elsewhere(&self.namespace, "demo")],
+        };
+        let config = account("confman-operator").await;
+        let operating = confman_operator::run::operate(config, args, CancellationToken::new());
+        AbortOnDropHandle::new(tokio::spawn(operating))
+    }
+
+    /// Starts the only node of the cluster `demo`, once the operator has made its Secrets.
+    pub async fn start_node(&self, nodes: &Nodes) {
+        let cluster = self.api::<ConfmanCluster>("admin").await.must_get("demo").await;
+        let client = crate::kubernetes::client("admin").await;
+        nodes.mount_secrets(&client, &self.namespace, "demo").await;
+        nodes.start(0, &cluster.metadata.uid.expect("it is stored"));
+    }
+
+    /// Has platform create the sample `ConfigNamespace`.
+    pub async fn create_payments(&self) {
+        let made = self.create("platform", "confignamespaces", "payments", Self::payments());
+        made.await.expect("platform governs");
     }
 
     /// Makes an object as `user`, from the bytes that a person would send.
@@ -202,28 +243,21 @@ impl World {
 
     /// The operator writes status.
     pub async fn say(&self, name: &str, status: Value) -> PublishRequest {
-        let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
-        let api = Api::<PublishRequest>::namespaced(client, &self.namespace);
-        let patch = Patch::Merge(json!({"status": status}));
-        let written = api.patch_status(name, &PatchParams::default(), &patch).await;
+        let api = self.operator().await;
+        let written = api.merge_status(name, &json!({"status": status})).await;
         written.expect("the operator may write status")
     }
 
     /// Changes status as `user`, by JSON patch.
     pub async fn patch(&self, user: &str, name: &str, patch: Value) -> kube::Result<PublishRequest> {
         let api = self.api::<PublishRequest>(user).await;
-        let patch: Patch<()> = Patch::Json(serde_json::from_value(patch).expect("a JSON patch"));
-        api.patch_status(name, &PatchParams::default(), &patch).await
+        api.patch_status(name, &PatchParams::default(), &json_patch(patch))
+            .await
     }
 
     /// Adds a review as `user`, with `more` over what is usual.
     pub async fn review(&self, user: &str, name: &str, more: Value) -> kube::Result<PublishRequest> {
-        let mut review = json!({"reviewer": user, "decision": "Approve", "reviewedDigest": DIGEST});
-        for (field, value) in more.as_object().expect("fields") {
-            review[field] = value.clone();
-        }
-        let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review}]);
-        self.patch(user, name, patch).await
+        self.api(user).await.add_review(name, review(user, &more)).await
     }
 
     /// The public key that stamps verify with.

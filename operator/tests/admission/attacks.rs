@@ -2,9 +2,10 @@
 
 use confman_crds::PublishRequest;
 use confman_operator::translate;
-use confman_operator_testing::service::{account, pki, webhooks};
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::service::{pki, webhooks};
 use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::{DIGEST, World, refusal, spec};
+use confman_operator_testing::world::{self, DIGEST, World, assert_refused, refusal, spec};
 use k8s_openapi::api::admissionregistration::v1::ValidatingAdmissionPolicy;
 use k8s_openapi::api::authorization::v1::SubjectAccessReview;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -13,7 +14,7 @@ use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 
 fn review(reviewer: &str) -> Value {
-    json!({"reviewer": reviewer, "decision": "Approve", "reviewedDigest": DIGEST})
+    world::review(reviewer, &json!({}))
 }
 
 /// Server-side apply of this status.
@@ -45,8 +46,8 @@ async fn applying_as_the_field_manager_of_a_colleague_drops_no_review() {
     first.expect("bob may apply");
     let mine = applied("shared", &json!({"reviews": [review("cleo")]}));
     for params in [PatchParams::apply("review"), PatchParams::apply("review").force()] {
-        let message = refusal(cleo.patch_status("shared", &params, &mine).await);
-        assert!(message.contains("a review cannot be removed"), "{message}");
+        let refused = cleo.patch_status("shared", &params, &mine).await;
+        assert_refused(refused, "a review cannot be removed");
     }
     let both = cleo
         .patch_status("shared", &PatchParams::apply("review-cleo"), &mine)
@@ -70,11 +71,10 @@ async fn taking_ownership_of_a_field_gives_no_right_to_it() {
     for user in ["ada", "bob"] {
         let api = world.api::<PublishRequest>(user).await;
         for manager in ["confman-operator", "mine"] {
-            let message = refusal(
-                api.patch_status("owned", &PatchParams::apply(manager).force(), &lie)
-                    .await,
-            );
-            assert!(message.contains("are written by the operator"), "{message}");
+            let refused = api
+                .patch_status("owned", &PatchParams::apply(manager).force(), &lie)
+                .await;
+            assert_refused(refused, "are written by the operator");
         }
     }
 }
@@ -88,10 +88,7 @@ async fn nobody_acts_as_another_without_the_right_to() {
         config.auth_info.impersonate = Some("bob".to_owned());
         config.auth_info.impersonate_groups = groups;
         let api = Api::<PublishRequest>::namespaced(Client::try_from(config).expect("a client"), &world.namespace);
-        let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review("bob")}]);
-        let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));
-        let message = refusal(api.patch_status("as", &PatchParams::default(), &patch).await);
-        assert!(message.contains("cannot impersonate"), "{message}");
+        assert_refused(api.add_review("as", review("bob")).await, "cannot impersonate");
     }
 }
 
@@ -102,9 +99,7 @@ async fn who_acts_as_another_is_in_the_audit_log_of_the_api_server() {
     let mut config = confman_operator_testing::kubernetes::config("platform").await;
     config.auth_info.impersonate = Some("bob".to_owned());
     let api = Api::<PublishRequest>::namespaced(Client::try_from(config).expect("a client"), &world.namespace);
-    let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review("bob")}]);
-    let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));
-    let reviewed = api.patch_status("as-bob", &PatchParams::default(), &patch).await;
+    let reviewed = api.add_review("as-bob", review("bob")).await;
     reviewed.expect("it cannot be told from a review by bob");
     let log = pki("../logs/audit.log");
     let event = eventually("it is written down", async || {
@@ -149,18 +144,15 @@ async fn an_owner_or_a_finalizer_is_no_way_to_end_or_to_keep_the_request_of_anot
         json!({"ownerReferences": nobody}),
         json!({"finalizers": ["dan.example.com/mine"]}),
     ] {
-        let patch = Patch::Merge(json!({"metadata": change}));
+        let patch = json!({"metadata": change});
         let dan = world.api::<PublishRequest>("dan").await;
-        let message = refusal(dan.patch("kept", &PatchParams::default(), &patch).await);
-        assert!(
-            message.contains("dan may not change ownerReferences or finalizers"),
-            "{message}"
-        );
+        let refused = dan.merge("kept", &patch).await;
+        assert_refused(refused, "dan may not change ownerReferences or finalizers");
     }
     let ada = world.api::<PublishRequest>("ada").await;
     for finalizers in [json!(["ada.example.com/mine"]), json!([])] {
-        let patch = Patch::Merge(json!({"metadata": {"finalizers": finalizers}}));
-        let changed = ada.patch("kept", &PatchParams::default(), &patch).await;
+        let patch = json!({"metadata": {"finalizers": finalizers}});
+        let changed = ada.merge("kept", &patch).await;
         changed.expect("it is her own request");
     }
 }
@@ -176,15 +168,15 @@ async fn a_stamp_cannot_be_taken_to_another_request_nor_to_the_next_of_its_name(
     let mut copied = spec();
     copied["requestedBy"] = by;
     for name in ["second", "first-again"] {
-        let message = refusal(world.create("ada", "publishrequests", name, copied.clone()).await);
-        assert!(message.contains("stamps are written by admission only"), "{message}");
+        let refused = world.create("ada", "publishrequests", name, copied.clone()).await;
+        assert_refused(refused, "stamps are written by admission only");
     }
     let api = world.api::<PublishRequest>("ada").await;
     api.delete("first", &DeleteParams::default()).await.expect("it is hers");
     for name in ["first", "other"] {
         world.accepted(name).await;
-        let message = refusal(world.review("bob", name, json!({"stamp": stamp})).await);
-        assert!(message.contains("stamps are written by admission only"), "{message}");
+        let refused = world.review("bob", name, json!({"stamp": stamp})).await;
+        assert_refused(refused, "stamps are written by admission only");
     }
 }
 
@@ -192,12 +184,9 @@ async fn a_stamp_cannot_be_taken_to_another_request_nor_to_the_next_of_its_name(
 async fn the_operator_reviews_nothing() {
     let world = World::new().await;
     world.accepted("courier").await;
-    let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
-    let api = Api::<PublishRequest>::namespaced(client, &world.namespace);
+    let api = world.operator::<PublishRequest>().await;
     for name in ["bob", "system:serviceaccount:confman-system:confman-operator"] {
-        let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review(name)}]);
-        let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));
-        refusal(api.patch_status("courier", &PatchParams::default(), &patch).await);
+        refusal(api.add_review("courier", review(name)).await);
     }
 }
 

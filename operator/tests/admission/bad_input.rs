@@ -3,10 +3,9 @@
 
 use confman_api::webhook::Network;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-use confman_operator_testing::service::account;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::world::{DIGEST, World, refusal, spec};
-use kube::api::{Patch, PatchParams};
-use kube::{Api, Client, CustomResourceExt};
+use kube::CustomResourceExt;
 use serde_json::{Value, json};
 
 /// A spec with one mistake, and the field that the refusal must name.
@@ -209,96 +208,77 @@ async fn what_contradicts_itself_is_refused_with_what_to_change() {
     let hook = |url: &str, headers: Value| json!({"webhooks": [{"name": "deploy", "url": url, "secretRef": {"name": "hook"}, "headers": headers}]});
     let schema = |name: &str, value: Value| json!({"schema": {name: value, "inline": "{}"}});
     let of_map = json!({"name": "schemas", "key": "schema.json", "digest": DIGEST});
-    let namespace = |more: Value| with(World::payments(), more);
-    for (plural, spec, said) in [
+
+    let clusters = [
+        (json!({"replicas": 2}), "an even number tolerates no more failures"),
         (
-            "confmanclusters",
-            with(cluster(), json!({"replicas": 2})),
-            "an even number tolerates no more failures",
-        ),
-        (
-            "confmanclusters",
-            with(
-                cluster(),
-                json!({"metadata": {"labels": {"app.kubernetes.io/name": "mine"}}}),
-            ),
+            json!({"metadata": {"labels": {"app.kubernetes.io/name": "mine"}}}),
             "are the operator's own",
         ),
+    ];
+    let namespaces = [
         (
-            "confignamespaces",
-            namespace(json!({"clusterRef": {"name": "nowhere"}})),
+            json!({"clusterRef": {"name": "nowhere"}}),
             "there is no ConfmanCluster nowhere",
         ),
         (
-            "confignamespaces",
-            namespace(schema("configMapRef", of_map)),
+            schema("configMapRef", of_map),
             "exactly one of inline, ref and configMapRef",
         ),
         (
-            "confignamespaces",
-            namespace(schema("ref", json!({"path": "/a", "revision": 1}))),
+            schema("ref", json!({"path": "/a", "revision": 1})),
             "exactly one of inline, ref and configMapRef",
         ),
         (
-            "confignamespaces",
-            namespace(hook("https://10.0.0.1/", json!({}))),
+            hook("https://10.0.0.1/", json!({})),
             "spec.webhooks[0].url: 10.0.0.1 is not a public address",
         ),
         (
-            "confignamespaces",
-            namespace(hook("https://[::1]/", json!({}))),
+            hook("https://[::1]/", json!({})),
             "spec.webhooks[0].url: ::1 is not a public address",
         ),
+        (hook("https://169.254.169.254/", json!({})), "is not a public address"),
         (
-            "confignamespaces",
-            namespace(hook("https://169.254.169.254/", json!({}))),
-            "is not a public address",
-        ),
-        (
-            "confignamespaces",
-            namespace(hook("https://localhost/", json!({}))),
+            hook("https://localhost/", json!({})),
             "localhost is not a public address",
         ),
         (
-            "confignamespaces",
-            namespace(hook("https://example.org/", json!({"Connection": "close"}))),
+            hook("https://example.org/", json!({"Connection": "close"})),
             "spec.webhooks[0].headers: the header \"Connection\" is refused: it belongs to the connection",
         ),
         (
-            "confignamespaces",
-            namespace(hook("https://example.org/", json!({"Webhook-Signature": "v1,a"}))),
+            hook("https://example.org/", json!({"Webhook-Signature": "v1,a"})),
             "only Confman writes headers that begin with webhook-",
         ),
         (
-            "confignamespaces",
-            namespace(hook("https://example.org/", json!({"Authorization": "Bearer hunter2"}))),
+            hook("https://example.org/", json!({"Authorization": "Bearer hunter2"})),
             "write {secret} in its place",
         ),
+    ];
+    let requests = [
+        (json!({"toVersion": 1}), "goes back to no version"),
+        (json!({"operation": "Delete"}), "publishes no value of yours"),
         (
-            "publishrequests",
-            with(spec(), json!({"toVersion": 1})),
-            "goes back to no version",
-        ),
-        (
-            "publishrequests",
-            with(spec(), json!({"operation": "Delete"})),
-            "publishes no value of yours",
-        ),
-        (
-            "publishrequests",
-            with(spec(), json!({"operation": "Rollback", "text": null})),
+            json!({"operation": "Rollback", "text": null}),
             "needs the version to go back to",
         ),
+    ];
+    for (plural, valid, cases) in [
+        ("confmanclusters", cluster(), &clusters[..]),
+        ("confignamespaces", World::payments(), &namespaces[..]),
+        ("publishrequests", spec(), &requests[..]),
     ] {
-        let message = refusal(world.create("platform", plural, "wrong", spec.clone()).await);
-        assert!(message.contains(said), "{spec}: {message}");
+        for (more, said) in cases {
+            let spec = with(valid.clone(), more.clone());
+            let message = refusal(world.create("platform", plural, "wrong", spec.clone()).await);
+            assert!(message.contains(said), "{spec}: {message}");
+        }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_cannot_be_changed_any_more_is_refused_with_what_to_do() {
     let world = World::new().await;
-    let params = PatchParams::default();
     let clusters = world.api::<ConfmanCluster>("platform").await;
     let until_bootstrap = json!({"storage": {"size": "5Gi", "storageClassName": "fats"},
         "defaults": {"workflow": {"requireApproval": true, "minApprovers": 2}},
@@ -306,15 +286,13 @@ async fn what_cannot_be_changed_any_more_is_refused_with_what_to_do() {
     let corrected = json!({"storage": {"size": "3Gi", "storageClassName": "fast"}, "defaults": null,
         "restoreFrom": {"source": {"url": "s3://backups/confman"}}});
     for change in [until_bootstrap, corrected] {
-        let changed = clusters
-            .patch("demo", &params, &Patch::Merge(json!({"spec": change})))
-            .await;
+        let changed = clusters.merge("demo", &json!({"spec": change})).await;
         changed.expect("there is no cluster yet");
     }
-    let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
-    let bootstrapped = Patch::Merge(json!({"status": {"clusterId": "demo-1"}}));
-    let operator = Api::<ConfmanCluster>::namespaced(client, &world.namespace);
-    let told = operator.patch_status("demo", &params, &bootstrapped).await;
+
+    let bootstrapped = json!({"status": {"clusterId": "demo-1"}});
+    let operator = world.operator::<ConfmanCluster>().await;
+    let told = operator.merge_status("demo", &bootstrapped).await;
     told.expect("the operator may");
     for (change, said) in [
         (json!({"replicas": 4}), "an even number tolerates no more failures"),
@@ -342,11 +320,7 @@ async fn what_cannot_be_changed_any_more_is_refused_with_what_to_do() {
             "topologyKey",
         ),
     ] {
-        let message = refusal(
-            clusters
-                .patch("demo", &params, &Patch::Merge(json!({"spec": change})))
-                .await,
-        );
+        let message = refusal(clusters.merge("demo", &json!({"spec": change})).await);
         assert!(message.contains(said), "{change}: {message}");
     }
     let namespaces = world.api::<ConfigNamespace>("platform").await;
@@ -354,11 +328,7 @@ async fn what_cannot_be_changed_any_more_is_refused_with_what_to_do() {
         (json!({"path": "/teams/other"}), "path is immutable"),
         (json!({"clusterRef": {"name": "other"}}), "clusterRef"),
     ] {
-        let message = refusal(
-            namespaces
-                .patch("payments", &params, &Patch::Merge(json!({"spec": change})))
-                .await,
-        );
+        let message = refusal(namespaces.merge("payments", &json!({"spec": change})).await);
         assert!(message.contains(said), "{change}: {message}");
     }
 }

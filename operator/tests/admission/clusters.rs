@@ -3,10 +3,10 @@
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP};
 use confman_operator::translate;
-use confman_operator_testing::service::account;
-use confman_operator_testing::world::{DIGEST, World, refusal};
-use kube::api::{Patch, PatchParams, PostParams};
-use kube::{Api, Client, ResourceExt as _};
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::world::{DIGEST, World, assert_refused, review};
+use kube::ResourceExt as _;
+use kube::api::PostParams;
 use serde_json::{Value, json};
 
 const NAME: &str = "demo";
@@ -16,16 +16,16 @@ fn stamp(object: &ConfmanCluster) -> Signed<GovernanceStatement> {
 }
 
 async fn change(world: &World, user: &str, spec: Value) -> kube::Result<ConfmanCluster> {
-    let patch = Patch::Merge(json!({ "spec": spec }));
+    let patch = json!({ "spec": spec });
     let api = world.api::<ConfmanCluster>(user).await;
-    api.patch(NAME, &PatchParams::default(), &patch).await
+    api.merge(NAME, &patch).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_changes_what_governs_a_cluster_is_stamped_and_the_stamp_stays() {
     let world = World::new().await;
     let api = world.api::<ConfmanCluster>("platform").await;
-    let made = api.get(NAME).await.expect("it is there");
+    let made = api.must_get(NAME).await;
     assert!(!made.annotations().contains_key(GOVERNANCE_STAMP), "it begins without");
     let delegations = json!({"delegations": [{"kubernetesNamespace": "payments", "paths": ["/teams/payments"]}]});
     let changed = change(&world, "platform", delegations).await.expect("platform governs");
@@ -44,7 +44,7 @@ async fn whoever_changes_what_governs_a_cluster_is_stamped_and_the_stamp_stays()
     let replaced = api.replace(NAME, &PostParams::default(), &bare).await;
     assert_eq!(stamp(&replaced.expect("it can be replaced")), first);
     let forged = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "{}"}}});
-    let patched = api.patch(NAME, &PatchParams::default(), &Patch::Merge(&forged)).await;
+    let patched = api.merge(NAME, &forged).await;
     assert_eq!(stamp(&patched.expect("what is forged is not stored")), first);
     let admins = json!({"rootAdmins": ["user:platform", "user:admin"]});
     let second = stamp(&change(&world, "admin", admins).await.expect("admin governs"));
@@ -63,8 +63,7 @@ async fn what_governs_a_cluster_needs_its_verb_and_is_refused_with_its_field() {
         delegated("/"),
         json!({"auth": {"apiKeysSecretRef": {"name": "keys-of-dan"}}}),
     ] {
-        let message = refusal(change(&world, "dan", spec).await);
-        assert!(message.contains("dan may not change"), "{message}");
+        assert_refused(change(&world, "dan", spec).await, "dan may not change");
     }
     for (spec, named) in [
         (json!({"rootAdmins": []}), "spec.rootAdmins"),
@@ -75,8 +74,7 @@ async fn what_governs_a_cluster_needs_its_verb_and_is_refused_with_its_field() {
             "spec.delegations[0].paths",
         ),
     ] {
-        let message = refusal(change(&world, "platform", spec).await);
-        assert!(message.contains(named), "{message}");
+        assert_refused(change(&world, "platform", spec).await, named);
     }
 }
 
@@ -99,25 +97,18 @@ async fn who_agrees_in_an_adopted_cluster_is_stamped_for_the_object_that_its_nod
 
 /// Has those who may not, and one who may, agree; the UID that the stamp names, and that of the object.
 async fn agree_to_what_loosens(world: &World) -> (String, String) {
-    let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
-    let operator = Api::<ConfmanCluster>::namespaced(client, &world.namespace);
+    let operator = world.operator::<ConfmanCluster>().await;
     let waits = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
         "loosens": "user:dan becomes admin of /"}}});
-    let (params, patch) = (PatchParams::default(), Patch::Merge(&waits));
-    let told = operator.patch_status(NAME, &params, &patch).await;
+    let told = operator.merge_status(NAME, &waits).await;
     told.expect("the operator may");
     let agree = async |user: &str| {
-        let review = json!({"reviewer": user, "decision": "Approve", "reviewedDigest": DIGEST});
-        let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review}]);
-        let patch: Patch<()> = Patch::Json(serde_json::from_value(patch).expect("a JSON patch"));
         let api = world.api::<ConfmanCluster>(user).await;
-        api.patch_status(NAME, &PatchParams::default(), &patch).await
+        api.add_review(NAME, review(user, &json!({}))).await
     };
-    let message = refusal(agree("platform").await);
-    assert!(message.contains("nobody reviews their own request"), "{message}");
+    assert_refused(agree("platform").await, "nobody reviews their own request");
     world.may_write_namespaces("dan").await;
-    let message = refusal(agree("dan").await);
-    assert!(message.contains("dan may not govern"), "{message}");
+    assert_refused(agree("dan").await, "dan may not govern");
     let agreed = agree("admin").await.expect("admin governs too");
     let review = &agreed.status.expect("a status").reviews[0];
     let signed = translate::signed_review(review, review.stamp.as_ref().expect("it is stamped")).expect("a statement");

@@ -1,8 +1,8 @@
 //! Deleting: a request by its requester or by who could reject it, a declaration by who governs, everything by Kubernetes itself.
 
 use confman_crds::{ConfigNamespace, PublishRequest};
-use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::{World, refusal};
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::world::{World, assert_refused, refusal};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::Api;
 use kube::api::DeleteParams;
@@ -16,11 +16,8 @@ async fn an_open_request_is_deleted_by_its_requester_or_an_approver_only() {
         world.accepted(name).await;
     }
     let dan = world.api::<PublishRequest>("dan").await;
-    let message = refusal(dan.delete("first", &params).await);
-    assert!(
-        message.contains("dan may not delete the open request first of ada"),
-        "{message}"
-    );
+    let refused = dan.delete("first", &params).await;
+    assert_refused(refused, "dan may not delete the open request first of ada");
     refusal(dan.delete_collection(&params, &kube::api::ListParams::default()).await);
     for (user, name) in [("ada", "first"), ("bob", "second"), ("admin", "third")] {
         let api = world.api::<PublishRequest>(user).await;
@@ -38,11 +35,8 @@ async fn a_declaration_is_deleted_by_who_governs_only() {
     world.may_write_namespaces("dan").await;
     let params = DeleteParams::default();
     let dan = world.api::<ConfigNamespace>("dan").await;
-    let message = refusal(dan.delete("payments", &params).await);
-    assert!(
-        message.contains("dan may not delete config namespace payments"),
-        "{message}"
-    );
+    let refused = dan.delete("payments", &params).await;
+    assert_refused(refused, "dan may not delete config namespace payments");
     let platform = world.api::<ConfigNamespace>("platform").await;
     platform.delete("payments", &params).await.expect("platform governs");
 }
@@ -52,14 +46,6 @@ async fn a_kubernetes_namespace_is_emptied_when_it_is_deleted() {
     let world = World::new().await;
     world.accepted("open").await;
     let api = Api::<Namespace>::all(confman_operator_testing::kubernetes::client("admin").await);
-    api.delete(&world.namespace, &DeleteParams::default())
-        .await
-        .expect("admin may");
-    eventually("the namespace is gone", async || {
-        match api.get_opt(&world.namespace).await {
-            Ok(None) => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
-    })
-    .await;
+    api.must_delete(&world.namespace).await;
+    api.wait_gone(&world.namespace).await;
 }

@@ -1,9 +1,10 @@
 //! Layers that are away: the others refuse what they can, and what needs none of them goes on.
 
 use confman_crds::PublishRequest;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::service::WITHOUT_POLICIES;
 use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::{DIGEST, World, refusal, spec};
+use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal, spec};
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use kube::Api;
 use kube::api::{DeleteParams, ListParams, PostParams};
@@ -42,8 +43,7 @@ async fn while_admission_is_down_nobody_asks_or_reviews_and_everything_else_goes
     let world = World::new().await;
     world.accepted("before").await;
     take_admission_down(&world).await;
-    let message = refusal(world.review("bob", "before", json!({})).await);
-    assert!(message.contains("failed calling webhook"), "{message}");
+    assert_refused(world.review("bob", "before", json!({})).await, "failed calling webhook");
     let said = world
         .say("before", json!({"state": "Rejected", "digest": DIGEST}))
         .await;
@@ -66,8 +66,8 @@ async fn where_the_policies_are_deleted_admission_refuses_the_same_reviews() {
     world.accepted("bare").await;
     eventually("the policies are gone", async || {
         let api = world.api::<PublishRequest>("bob").await;
-        let lie = kube::api::Patch::Merge(json!({"status": {"countedApprovals": 1}}));
-        api.patch_status("bare", &kube::api::PatchParams::default(), &lie).await
+        let lie = json!({"status": {"countedApprovals": 1}});
+        api.merge_status("bare", &lie).await
     })
     .await;
     for (user, review, why) in [
@@ -80,8 +80,7 @@ async fn where_the_policies_are_deleted_admission_refuses_the_same_reviews() {
             "reviewedDigest",
         ),
     ] {
-        let message = refusal(world.review(user, "bare", review).await);
-        assert!(message.contains(why), "{message}");
+        assert_refused(world.review(user, "bare", review).await, why);
     }
     let mut forged = spec();
     forged["requestedBy"] = json!({"username": "bob"});

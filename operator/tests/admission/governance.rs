@@ -3,11 +3,11 @@
 use confman_api::digest::Digest;
 use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
 use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
-use confman_operator_testing::service::account;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::{DIGEST, World, refusal};
-use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
-use kube::{Api, Client, ResourceExt as _};
+use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal, review};
+use kube::ResourceExt as _;
+use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::json;
 
 const NAME: &str = "payments";
@@ -21,7 +21,7 @@ fn stamp(object: &ConfigNamespace) -> Signed<GovernanceStatement> {
 async fn whoever_declares_is_stamped_and_the_stamp_stays() {
     let world = World::new().await;
     let api = world.api::<ConfigNamespace>("platform").await;
-    let made = api.get(NAME).await.expect("it is there");
+    let made = api.must_get(NAME).await;
     let first = stamp(&made);
     first.verify(&world.stamp_key().await).expect("the signature holds");
     assert_eq!(first.statement.user.username, "platform");
@@ -35,7 +35,7 @@ async fn whoever_declares_is_stamped_and_the_stamp_stays() {
         .expect("it can be replaced");
     assert_eq!(stamp(&replaced), first);
     let forged = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "{}"}}});
-    let patched = api.patch(NAME, &PatchParams::default(), &Patch::Merge(&forged)).await;
+    let patched = api.merge(NAME, &forged).await;
     assert_eq!(stamp(&patched.expect("what is forged is not stored")), first);
 }
 
@@ -43,20 +43,13 @@ async fn whoever_declares_is_stamped_and_the_stamp_stays() {
 async fn a_change_is_stamped_anew_and_follows_the_stamp_in_force() {
     let world = World::new().await;
     let api = world.api::<ConfigNamespace>("platform").await;
-    let first = stamp(&api.get(NAME).await.expect("it is there"));
-    let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
-    let operator = Api::<ConfigNamespace>::namespaced(client, &world.namespace);
-    let in_force = Patch::Merge(json!({"status": {"governanceStamp": stamp_digest(&first)}}));
-    operator
-        .patch_status(NAME, &PatchParams::default(), &in_force)
-        .await
-        .expect("the operator may");
-    let change = Patch::Merge(json!({"spec": {"workflow": {"minApprovers": 2}}}));
+    let first = stamp(&api.must_get(NAME).await);
+    let operator = world.operator::<ConfigNamespace>().await;
+    let in_force = json!({"status": {"governanceStamp": stamp_digest(&first)}});
+    operator.merge_status(NAME, &in_force).await.expect("the operator may");
+    let change = json!({"spec": {"workflow": {"minApprovers": 2}}});
     let admin = world.api::<ConfigNamespace>("admin").await;
-    let changed = admin
-        .patch(NAME, &PatchParams::default(), &change)
-        .await
-        .expect("admin may");
+    let changed = admin.merge(NAME, &change).await.expect("admin may");
     let second = stamp(&changed);
     second.verify(&world.stamp_key().await).expect("the signature holds");
     assert_eq!(second.statement.user.username, "admin");
@@ -67,19 +60,18 @@ async fn a_change_is_stamped_anew_and_follows_the_stamp_in_force() {
 #[tokio::test(flavor = "multi_thread")]
 async fn annotating_again_leads_to_a_fresh_stamp_of_who_governs() {
     let world = World::new().await;
-    let again = Patch::Merge(json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "again"}}}));
+    let again = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "again"}}});
     let api = world.api::<ConfigNamespace>("platform").await;
-    let first = stamp(&api.get(NAME).await.expect("it is there"));
+    let first = stamp(&api.must_get(NAME).await);
     let admin = world.api::<ConfigNamespace>("admin").await;
-    let fresh = admin.patch(NAME, &PatchParams::default(), &again).await;
+    let fresh = admin.merge(NAME, &again).await;
     let fresh = stamp(&fresh.expect("admin may"));
     fresh.verify(&world.stamp_key().await).expect("the signature holds");
     assert_eq!(fresh.statement.user.username, "admin");
     assert_eq!(fresh.statement.governance_digest, first.statement.governance_digest);
     world.may_write_namespaces("dan").await;
     let dan = world.api::<ConfigNamespace>("dan").await;
-    let message = refusal(dan.patch(NAME, &PatchParams::default(), &again).await);
-    assert!(message.contains("dan may not govern"), "{message}");
+    assert_refused(dan.merge(NAME, &again).await, "dan may not govern");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -101,10 +93,10 @@ async fn what_was_stored_while_admission_was_away_is_stamped_by_annotating_it() 
     let made = world.post("platform", "confignamespaces", unseen.to_string(), "").await;
     made.expect("the policies are content");
     world.with_webhook().await;
-    let again = Patch::Merge(json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "again"}}}));
+    let again = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "again"}}});
     let api = world.api::<ConfigNamespace>("platform").await;
     let stamped = eventually("the webhook is called", async || {
-        let written = api.patch(NAME, &PatchParams::default(), &again).await;
+        let written = api.merge(NAME, &again).await;
         let written = written.expect("platform may");
         let text = written.annotations()[GOVERNANCE_STAMP].clone();
         serde_json::from_str::<Signed<GovernanceStatement>>(&text).map_err(|_| text)
@@ -118,15 +110,12 @@ async fn what_was_stored_while_admission_was_away_is_stamped_by_annotating_it() 
 async fn a_stamp_for_a_cluster_that_is_gone_is_not_kept() {
     let world = World::new().await;
     let api = world.api::<ConfigNamespace>("platform").await;
-    let first = stamp(&api.get(NAME).await.expect("it is there"));
+    let first = stamp(&api.must_get(NAME).await);
     let clusters = world.api::<ConfmanCluster>("admin").await;
-    clusters
-        .delete("demo", &DeleteParams::default())
-        .await
-        .expect("admin may");
+    clusters.must_delete("demo").await;
     world.create_cluster().await;
-    let words = Patch::Merge(json!({"spec": {"description": "only words"}}));
-    let written = api.patch(NAME, &PatchParams::default(), &words).await;
+    let words = json!({"spec": {"description": "only words"}});
+    let written = api.merge(NAME, &words).await;
     let second = stamp(&written.expect("platform may"));
     assert_ne!(second.statement.cluster_id, first.statement.cluster_id);
     second.verify(&world.stamp_key().await).expect("the signature holds");
@@ -137,7 +126,6 @@ async fn who_can_log_in_to_a_cluster_is_governed() {
     let world = World::new().await;
     world.may_write_namespaces("dan").await;
     let dan = world.api::<ConfmanCluster>("dan").await;
-    let params = PatchParams::default();
     for (change, reason) in [
         (
             json!({"auth": {"apiKeysSecretRef": {"name": "dans-keys"}}}),
@@ -152,35 +140,27 @@ async fn who_can_log_in_to_a_cluster_is_governed() {
             "dan may not change auth",
         ),
     ] {
-        let patch = Patch::Merge(json!({"spec": change}));
-        let message = refusal(dan.patch("demo", &params, &patch).await);
-        assert!(message.contains(reason), "{message}");
+        let patch = json!({"spec": change});
+        assert_refused(dan.merge("demo", &patch).await, reason);
     }
-    let image = Patch::Merge(json!({"spec": {"image": "localhost/confman-node:next"}}));
-    dan.patch("demo", &params, &image)
-        .await
-        .expect("that is not governance");
-    let auth = Patch::Merge(json!({"spec": {"auth": {"apiKeysSecretRef": {"name": "keys"}}}}));
+    let image = json!({"spec": {"image": "localhost/confman-node:next"}});
+    dan.merge("demo", &image).await.expect("that is not governance");
+    let auth = json!({"spec": {"auth": {"apiKeysSecretRef": {"name": "keys"}}}});
     let platform = world.api::<ConfmanCluster>("platform").await;
-    platform.patch("demo", &params, &auth).await.expect("platform governs");
+    platform.merge("demo", &auth).await.expect("platform governs");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn governing_needs_its_verb() {
     let world = World::new().await;
-    let message = refusal(world.create("ada", "confignamespaces", "adas", World::payments()).await);
-    assert!(message.contains("ada"), "{message}");
+    let refused = world.create("ada", "confignamespaces", "adas", World::payments()).await;
+    assert_refused(refused, "ada");
     world.may_write_namespaces("dan").await;
     let mut spec = World::payments();
     spec["path"] = json!("/teams/dans");
-    let message = refusal(world.create("dan", "confignamespaces", "dans", spec).await);
-    assert!(
-        message.contains("dan may not govern config namespace dans"),
-        "{message}"
-    );
+    let refused = world.create("dan", "confignamespaces", "dans", spec).await;
+    assert_refused(refused, "dan may not govern config namespace dans");
     let api = world.api::<ConfigNamespace>("dan").await;
-    let patch = |value| Patch::Merge(json!({"spec": value}));
-    let params = PatchParams::default();
     for change in [
         json!({"roles": {"admin": ["user:dan"]}}),
         json!({"roles": null}),
@@ -189,10 +169,9 @@ async fn governing_needs_its_verb() {
         json!({"webhooks": [{"name": "chat", "url": "https://chat.example.com", "secretRef": {"name": "chat"}}]}),
         json!({"projections": [{"configMapName": "payments", "format": "json"}]}),
     ] {
-        let message = refusal(api.patch(NAME, &params, &patch(change)).await);
-        assert!(message.contains("dan may not govern"), "{message}");
+        assert_refused(api.merge(NAME, &json!({"spec": change})).await, "dan may not govern");
     }
-    api.patch(NAME, &params, &patch(json!({"displayName": "Payments"})))
+    api.merge(NAME, &json!({"spec": {"displayName": "Payments"}}))
         .await
         .expect("a name for people governs nothing");
 }
@@ -201,7 +180,7 @@ async fn governing_needs_its_verb() {
 async fn a_dry_run_of_a_declaration_is_not_signed() {
     let world = World::new().await;
     let api = world.api::<ConfigNamespace>("platform").await;
-    let first = stamp(&api.get(NAME).await.expect("it is there"));
+    let first = stamp(&api.must_get(NAME).await);
     let change = Patch::Merge(json!({"spec": {"workflow": {"minApprovers": 2}}}));
     let params = PatchParams {
         dry_run: true,
@@ -211,7 +190,7 @@ async fn a_dry_run_of_a_declaration_is_not_signed() {
     stamp(&shown)
         .verify(&world.stamp_key().await)
         .expect_err("nothing is signed");
-    assert_eq!(stamp(&api.get(NAME).await.expect("it is there")), first);
+    assert_eq!(stamp(&api.must_get(NAME).await), first);
 }
 
 fn webhook(url: &str) -> serde_json::Value {
@@ -282,38 +261,28 @@ async fn a_wrong_declaration_is_refused_with_its_field() {
 async fn only_the_operator_says_how_things_stand() {
     let world = World::new().await;
     world.may_write_namespaces("dan").await;
-    let lie = Patch::Merge(json!({"status": {"governanceStamp": format!("sha256:{}", "b".repeat(64))}}));
+    let lie = json!({"status": {"governanceStamp": format!("sha256:{}", "b".repeat(64))}});
     let api = world.api::<ConfigNamespace>("dan").await;
-    let message = refusal(api.patch_status(NAME, &PatchParams::default(), &lie).await);
-    assert!(message.contains("this status is written by the operator"), "{message}");
-    let lie = Patch::Merge(json!({"status": {"clusterId": "another"}}));
+    let refused = api.merge_status(NAME, &lie).await;
+    assert_refused(refused, "this status is written by the operator");
+    let lie = json!({"status": {"clusterId": "another"}});
     let api = world.api::<ConfmanCluster>("dan").await;
-    let message = refusal(api.patch_status("demo", &PatchParams::default(), &lie).await);
-    assert!(message.contains("this status is written by the operator"), "{message}");
+    let refused = api.merge_status("demo", &lie).await;
+    assert_refused(refused, "this status is written by the operator");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_agrees_to_looser_governance_is_stamped() {
     let world = World::new().await;
-    let client = Client::try_from(account("confman-operator").await).expect("a client can be built");
-    let operator = Api::<ConfigNamespace>::namespaced(client, &world.namespace);
+    let operator = world.operator::<ConfigNamespace>().await;
     let agree = async |user: &str, more: serde_json::Value| {
-        let mut review = json!({"reviewer": user, "decision": "Approve", "reviewedDigest": DIGEST});
-        for (field, value) in more.as_object().expect("fields") {
-            review[field] = value.clone();
-        }
-        let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review}]);
-        let patch: Patch<()> = Patch::Json(serde_json::from_value(patch).expect("a JSON patch"));
         let api = world.api::<ConfigNamespace>(user).await;
-        api.patch_status(NAME, &PatchParams::default(), &patch).await
+        api.add_review(NAME, review(user, &more)).await
     };
-    let message = refusal(agree("admin", json!({})).await);
-    assert!(message.contains("no governance waits for a review"), "{message}");
+    assert_refused(agree("admin", json!({})).await, "no governance waits for a review");
     let waits = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
         "loosens": "fewer approvers"}}});
-    let told = operator
-        .patch_status(NAME, &PatchParams::default(), &Patch::Merge(&waits))
-        .await;
+    let told = operator.merge_status(NAME, &waits).await;
     told.expect("the operator may");
     for (user, more, said) in [
         ("platform", json!({}), "nobody reviews their own request"),
@@ -330,12 +299,10 @@ async fn who_agrees_to_looser_governance_is_stamped() {
             "comment: it has 3000 bytes, the limit is 2048",
         ),
     ] {
-        let message = refusal(agree(user, more).await);
-        assert!(message.contains(said), "{message}");
+        assert_refused(agree(user, more).await, said);
     }
     world.may_write_namespaces("dan").await;
-    let message = refusal(agree("dan", json!({})).await);
-    assert!(message.contains("dan may not govern"), "{message}");
+    assert_refused(agree("dan", json!({})).await, "dan may not govern");
     let agreed = agree("admin", json!({})).await.expect("admin governs too");
     let review = &agreed.status.expect("a status").reviews[0];
     let stamp = review.stamp.as_ref().expect("it is stamped");

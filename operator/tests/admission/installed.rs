@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use confman_crds::PublishRequest;
 use confman_operator::check::check;
+use confman_operator_testing::api::{ApiExt as _, json_patch};
 use confman_operator_testing::service::{account, webhooks};
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::{World, refusal};
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebhookConfiguration};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
@@ -41,8 +42,7 @@ async fn a_webhook_that_is_installed_again_is_soon_trusted() {
     for rule in again.rules.iter_mut().flatten() {
         rule.resources = Some(vec!["nothing".to_owned()]);
     }
-    let add = json!([{"op": "add", "path": "/webhooks/-", "value": again}]);
-    let add: Patch<()> = Patch::Json(serde_json::from_value(add).expect("a JSON patch"));
+    let add = json_patch(json!([{"op": "add", "path": "/webhooks/-", "value": again}]));
     let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
     let added = api.patch("confman-admission", &PatchParams::default(), &add).await;
     added.expect("it can be added");
@@ -51,11 +51,7 @@ async fn a_webhook_that_is_installed_again_is_soon_trusted() {
         // It may be renewed meanwhile.
         let ca = &webhooks[0].client_config.ca_bundle;
         let is_trusted = |webhook: &MutatingWebhook| ca.is_some() && webhook.client_config.ca_bundle == *ca;
-        if webhooks.iter().all(is_trusted) {
-            Ok(())
-        } else {
-            Err(webhooks)
-        }
+        ensure(webhooks.iter().all(is_trusted), webhooks)
     })
     .await;
 }
@@ -68,8 +64,8 @@ async fn only_admission_writes_the_public_keys() {
         confman_operator_testing::kubernetes::client("admin").await,
         "confman-system",
     );
-    let forged = Patch::Merge(json!({"data": {"keys.json": "[]"}}));
-    let patched = api.patch("confman-stamp-keys", &PatchParams::default(), &forged).await;
+    let forged = json!({"data": {"keys.json": "[]"}});
+    let patched = api.merge("confman-stamp-keys", &forged).await;
     let one = api.delete("confman-stamp-keys", &DeleteParams::default()).await;
     let all = api
         .delete_collection(

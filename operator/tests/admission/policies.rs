@@ -1,9 +1,9 @@
 //! The layers behind the webhook, alone: where it is not called, an object without a stamp is refused all the same.
 
 use confman_crds::PublishRequest;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
-use confman_operator_testing::world::{DIGEST, World, refusal, spec};
-use kube::api::{Patch, PatchParams};
+use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal, spec};
 use serde_json::{Value, json};
 
 fn requested_by(username: &str) -> Value {
@@ -30,18 +30,15 @@ async fn a_request_needs_a_stamp_in_the_callers_name_and_one_value() {
     let world = world().await;
     let mut forged = spec();
     forged["requestedBy"] = requested_by("bob");
-    let message = refusal(world.create("ada", "publishrequests", "forged", forged.clone()).await);
-    assert!(message.contains("spec.requestedBy must name you, ada"), "{message}");
+    let refused = world.create("ada", "publishrequests", "forged", forged.clone()).await;
+    assert_refused(refused, "spec.requestedBy must name you, ada");
     forged["requestedBy"] = json!({"username": "ada"});
-    let message = refusal(world.create("ada", "publishrequests", "forged", forged.clone()).await);
-    assert!(message.contains("carries no stamp"), "{message}");
+    let refused = world.create("ada", "publishrequests", "forged", forged.clone()).await;
+    assert_refused(refused, "carries no stamp");
     forged["requestedBy"] = requested_by("ada");
     forged["value"] = json!({"a": 1});
-    let message = refusal(world.create("ada", "publishrequests", "forged", forged).await);
-    assert!(
-        message.contains("exactly one of value, json, text, binary, secretRef and draft"),
-        "{message}"
-    );
+    let refused = world.create("ada", "publishrequests", "forged", forged).await;
+    assert_refused(refused, "exactly one of value, json, text, binary, secretRef and draft");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -61,25 +58,20 @@ async fn a_review_needs_a_stamp_in_the_callers_name_and_the_verb() {
     world
         .say("asked", json!({"state": "PendingReview", "digest": DIGEST}))
         .await;
-    let message = refusal(world.review("bob", "asked", json!({})).await);
-    assert!(message.contains("carries no stamp for this object"), "{message}");
+    let refused = world.review("bob", "asked", json!({})).await;
+    assert_refused(refused, "carries no stamp for this object");
     refusal(world.review("bob", "asked", stamp("cleo", &uid)).await);
     refusal(world.review("bob", "asked", stamp("bob", &json!("another"))).await);
     let mut others = stamp("cleo", &uid);
     others["reviewer"] = json!("cleo");
-    let message = refusal(world.review("bob", "asked", others).await);
-    assert!(message.contains("only in your own name, bob"), "{message}");
-    let message = refusal(world.review("dan", "asked", stamp("dan", &uid)).await);
-    assert!(
-        message.contains("dan may not approve for config namespace payments"),
-        "{message}"
-    );
-    let message = refusal(world.review("ada", "asked", stamp("ada", &uid)).await);
-    assert!(message.contains("nobody reviews their own request"), "{message}");
+    assert_refused(world.review("bob", "asked", others).await, "only in your own name, bob");
+    let refused = world.review("dan", "asked", stamp("dan", &uid)).await;
+    assert_refused(refused, "dan may not approve for config namespace payments");
+    let refused = world.review("ada", "asked", stamp("ada", &uid)).await;
+    assert_refused(refused, "nobody reviews their own request");
     let api = world.api::<PublishRequest>("bob").await;
-    let lie = Patch::Merge(json!({"status": {"state": "Published"}}));
-    let message = refusal(api.patch_status("asked", &PatchParams::default(), &lie).await);
-    assert!(message.contains("written by the operator"), "{message}");
+    let lie = json!({"status": {"state": "Published"}});
+    assert_refused(api.merge_status("asked", &lie).await, "written by the operator");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -88,6 +80,5 @@ async fn a_declaration_needs_a_stamp() {
     let made = world
         .create("platform", "confignamespaces", "payments", World::payments())
         .await;
-    let message = refusal(made);
-    assert!(message.contains("confman.io/governance-stamp is missing"), "{message}");
+    assert_refused(made, "confman.io/governance-stamp is missing");
 }

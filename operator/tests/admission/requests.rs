@@ -3,7 +3,8 @@
 use confman_api::publish_request::spec_digest;
 use confman_crds::PublishRequest;
 use confman_operator::translate;
-use confman_operator_testing::world::{World, refusal, spec};
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::world::{World, assert_refused, refusal, spec};
 use kube::api::{ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
@@ -26,22 +27,19 @@ async fn nobody_asks_in_another_name_or_with_a_stamp_of_their_own() {
     let world = World::new().await;
     let mut forged = spec();
     forged["requestedBy"] = json!({"username": "bob"});
-    let message = refusal(world.create("ada", "publishrequests", "forged", forged.clone()).await);
-    assert!(
-        message.contains("spec.requestedBy: it names bob, but you are ada"),
-        "{message}"
-    );
+    let refused = world.create("ada", "publishrequests", "forged", forged.clone()).await;
+    assert_refused(refused, "spec.requestedBy: it names bob, but you are ada");
     forged["requestedBy"] = json!({"username": "ada", "signature": "AAAA"});
-    let message = refusal(world.create("ada", "publishrequests", "forged", forged.clone()).await);
-    assert!(message.contains("stamps are written by admission only"), "{message}");
+    let refused = world.create("ada", "publishrequests", "forged", forged.clone()).await;
+    assert_refused(refused, "stamps are written by admission only");
     forged["requestedBy"] = json!({"username": "ada"});
     let made = world.create("ada", "publishrequests", "named", forged).await;
     assert_ne!(
         made.expect("an honest name is filled up")["spec"]["requestedBy"]["signature"],
         ""
     );
-    let message = refusal(world.create("mallory", "publishrequests", "no-right", spec()).await);
-    assert!(message.contains("mallory"), "{message}");
+    let refused = world.create("mallory", "publishrequests", "no-right", spec()).await;
+    assert_refused(refused, "mallory");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,15 +54,7 @@ async fn a_dry_run_is_not_signed() {
     let by = shown.spec.requested_by.expect("who would ask is shown");
     let stamp = translate::requester_stamp(&by, &world.namespace, "dry").expect("the shape of a stamp");
     stamp.verify(&world.stamp_key().await).expect_err("nothing is signed");
-    assert!(
-        world
-            .api::<PublishRequest>("admin")
-            .await
-            .get_opt("dry")
-            .await
-            .expect("an answer")
-            .is_none()
-    );
+    assert!(world.api::<PublishRequest>("admin").await.find("dry").await.is_none());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -80,8 +70,7 @@ async fn a_folder_can_be_tried_before_anything_of_it_is_there() {
     ] {
         let tried = world.post(person, plural, text.clone(), "dryRun=All").await;
         tried.expect("what it names may come with it");
-        let message = refusal(world.post(person, plural, text, "").await);
-        assert!(message.contains("create it first"), "{message}");
+        assert_refused(world.post(person, plural, text, "").await, "create it first");
     }
 }
 
@@ -97,11 +86,8 @@ async fn a_deep_value_is_refused_and_harms_nobody() {
     };
     for (open, close) in [("[", "]"), (r#"{"a":"#, "}")] {
         let deep = object("deep", open, close, 200);
-        let message = refusal(world.post("ada", "publishrequests", deep, "").await);
-        assert!(
-            message.contains("spec.value: it is nested 200 levels deep, the limit is 32"),
-            "{message}"
-        );
+        let refused = world.post("ada", "publishrequests", deep, "").await;
+        assert_refused(refused, "spec.value: it is nested 200 levels deep, the limit is 32");
         let deepest = object("deepest", open, close, 10_000);
         refusal(world.post("ada", "publishrequests", deepest, "").await);
         let allowed = object(if open == "[" { "lists" } else { "maps" }, open, close, 32);
@@ -113,11 +99,8 @@ async fn a_deep_value_is_refused_and_harms_nobody() {
     let mut text = spec();
     text.as_object_mut().expect("fields").remove("text");
     text["json"] = json!("[".repeat(10_000));
-    let message = refusal(world.create("ada", "publishrequests", "deep-text", text).await);
-    assert!(
-        message.contains("spec.json: it is nested 10000 levels deep"),
-        "{message}"
-    );
+    let refused = world.create("ada", "publishrequests", "deep-text", text).await;
+    assert_refused(refused, "spec.json: it is nested 10000 levels deep");
     let listed = world
         .api::<PublishRequest>("admin")
         .await
@@ -232,8 +215,8 @@ async fn a_wrong_field_is_named() {
         assert!(message.contains(named), "{change}: {message}");
     }
     let generated = json!({"metadata": {"generateName": "some-"}, "spec": spec()}).to_string();
-    let message = refusal(world.post("ada", "publishrequests", generated, "").await);
-    assert!(message.contains("metadata.generateName"), "{message}");
+    let refused = world.post("ada", "publishrequests", generated, "").await;
+    assert_refused(refused, "metadata.generateName");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -241,11 +224,10 @@ async fn a_request_cannot_be_edited_but_applied_again() {
     let world = World::new().await;
     let made = world.ask("ada", "kept").await;
     let api = world.api::<PublishRequest>("ada").await;
-    let edit = Patch::Merge(json!({"spec": {"text": "evil"}}));
-    let message = refusal(api.patch("kept", &PatchParams::default(), &edit).await);
-    assert!(message.contains("spec is immutable"), "{message}");
-    let steal = Patch::Merge(json!({"spec": {"requestedBy": {"username": "cleo"}}}));
-    refusal(api.patch("kept", &PatchParams::default(), &steal).await);
+    let edit = json!({"spec": {"text": "evil"}});
+    assert_refused(api.merge("kept", &edit).await, "spec is immutable");
+    let steal = json!({"spec": {"requestedBy": {"username": "cleo"}}});
+    refusal(api.merge("kept", &steal).await);
     let again = Patch::Apply(json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest",
         "metadata": {"name": "kept"}, "spec": spec()}));
     let api = world.api::<PublishRequest>("cleo").await;

@@ -2,8 +2,9 @@
 
 use confman_crds::PublishRequest;
 use confman_operator::translate;
-use confman_operator_testing::world::{DIGEST, World, refusal};
-use kube::api::{Patch, PatchParams};
+use confman_operator_testing::api::{ApiExt as _, json_patch};
+use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal};
+use kube::api::PatchParams;
 use serde_json::json;
 
 fn stamps(object: &PublishRequest) -> Vec<&str> {
@@ -42,10 +43,10 @@ async fn each_review_is_stamped_with_its_author() {
 async fn nobody_approves_their_own_request() {
     let world = World::new().await;
     world.accepted("own").await;
-    let message = refusal(world.review("ada", "own", json!({})).await);
-    assert!(message.contains("nobody reviews their own request"), "{message}");
-    let message = refusal(world.review("ada", "own", json!({"decision": "Reject"})).await);
-    assert!(message.contains("nobody reviews their own request"), "{message}");
+    let refused = world.review("ada", "own", json!({})).await;
+    assert_refused(refused, "nobody reviews their own request");
+    let refused = world.review("ada", "own", json!({"decision": "Reject"})).await;
+    assert_refused(refused, "nobody reviews their own request");
     let whole = json!([{"op": "replace", "path": "/status", "value": {"state": "PendingReview", "digest": DIGEST,
         "reviews": [{"reviewer": "ada", "decision": "Approve", "reviewedDigest": DIGEST}]}}]);
     refusal(world.patch("ada", "own", whole).await);
@@ -55,71 +56,50 @@ async fn nobody_approves_their_own_request() {
 async fn nobody_reviews_in_another_name_or_with_a_stamp_of_their_own() {
     let world = World::new().await;
     world.accepted("forged").await;
-    let message = refusal(world.review("ada", "forged", json!({"reviewer": "bob"})).await);
-    assert!(
-        message.contains("you can review only in your own name, ada"),
-        "{message}"
-    );
-    let message = refusal(world.review("admin", "forged", json!({"reviewer": "bob"})).await);
-    assert!(
-        message.contains("you can review only in your own name, admin"),
-        "{message}"
-    );
+    let refused = world.review("ada", "forged", json!({"reviewer": "bob"})).await;
+    assert_refused(refused, "you can review only in your own name, ada");
+    let refused = world.review("admin", "forged", json!({"reviewer": "bob"})).await;
+    assert_refused(refused, "you can review only in your own name, admin");
     world.review("bob", "forged", json!({})).await.expect("bob may");
-    let object = world
-        .api::<PublishRequest>("admin")
-        .await
-        .get("forged")
-        .await
-        .expect("it is there");
+    let object = world.api::<PublishRequest>("admin").await.must_get("forged").await;
     let mut stamp = object.status.expect("a status").reviews[0]
         .stamp
         .clone()
         .expect("a stamp");
     stamp.username = "cleo".to_owned();
-    let message = refusal(world.review("cleo", "forged", json!({"stamp": stamp})).await);
-    assert!(message.contains("stamps are written by admission only"), "{message}");
+    let refused = world.review("cleo", "forged", json!({"stamp": stamp})).await;
+    assert_refused(refused, "stamps are written by admission only");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_review_needs_the_verb_approve() {
     let world = World::new().await;
     world.accepted("right").await;
-    let message = refusal(world.review("dan", "right", json!({})).await);
-    assert!(
-        message.contains("dan may not approve for config namespace payments: the verb `approve`"),
-        "{message}"
+    let refused = world.review("dan", "right", json!({})).await;
+    assert_refused(
+        refused,
+        "dan may not approve for config namespace payments: the verb `approve`",
     );
-    let message = refusal(world.review("mallory", "right", json!({})).await);
-    assert!(message.contains("mallory"), "{message}");
+    assert_refused(world.review("mallory", "right", json!({})).await, "mallory");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_review_is_of_what_the_cluster_accepted() {
     let world = World::new().await;
     world.ask("ada", "early").await;
-    let message = refusal(world.review("bob", "early", json!({})).await);
-    assert!(
-        message.contains("has not accepted this request yet; try again"),
-        "{message}"
-    );
+    let refused = world.review("bob", "early", json!({})).await;
+    assert_refused(refused, "has not accepted this request yet; try again");
     world.accepted("other").await;
     let other = format!("sha256:{}", "b".repeat(64));
-    let message = refusal(world.review("bob", "other", json!({"reviewedDigest": other})).await);
-    assert!(message.contains("reviewedDigest"), "{message}");
-    let message = refusal(world.review("bob", "other", json!({"decision": "Perhaps"})).await);
-    assert!(message.contains("Approve, Reject, Publish or Withdraw"), "{message}");
-    let message = refusal(world.review("bob", "other", json!({"comment": "x".repeat(2049)})).await);
-    assert!(
-        message.contains("comment: it has 2049 bytes, the limit is 2048"),
-        "{message}"
-    );
+    let refused = world.review("bob", "other", json!({"reviewedDigest": other})).await;
+    assert_refused(refused, "reviewedDigest");
+    let refused = world.review("bob", "other", json!({"decision": "Perhaps"})).await;
+    assert_refused(refused, "Approve, Reject, Publish or Withdraw");
+    let refused = world.review("bob", "other", json!({"comment": "x".repeat(2049)})).await;
+    assert_refused(refused, "comment: it has 2049 bytes, the limit is 2048");
     world.say("other", json!({"state": "Published"})).await;
-    let message = refusal(world.review("bob", "other", json!({})).await);
-    assert!(
-        message.contains("is Published; it can no longer be reviewed"),
-        "{message}"
-    );
+    let refused = world.review("bob", "other", json!({})).await;
+    assert_refused(refused, "is Published; it can no longer be reviewed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -147,19 +127,10 @@ async fn reviews_stay() {
     for wipe in [json!({"status": null}), json!({"status": {"reviews": null}})] {
         for user in ["ada", "cleo", "admin"] {
             let api = world.api::<PublishRequest>(user).await;
-            let message = refusal(
-                api.patch_status("stay", &PatchParams::default(), &Patch::Merge(&wipe))
-                    .await,
-            );
-            assert!(message.contains("removed"), "{message}");
+            assert_refused(api.merge_status("stay", &wipe).await, "removed");
         }
     }
-    let after = world
-        .api::<PublishRequest>("admin")
-        .await
-        .get("stay")
-        .await
-        .expect("it is there");
+    let after = world.api::<PublishRequest>("admin").await.must_get("stay").await;
     assert_eq!(after.status, before.status);
 }
 
@@ -182,8 +153,8 @@ async fn an_approval_can_be_turned_into_a_rejection_by_its_author() {
 async fn only_the_requester_withdraws() {
     let world = World::new().await;
     world.accepted("withdrawn").await;
-    let message = refusal(world.review("bob", "withdrawn", json!({"decision": "Withdraw"})).await);
-    assert!(message.contains("only the requester withdraws"), "{message}");
+    let refused = world.review("bob", "withdrawn", json!({"decision": "Withdraw"})).await;
+    assert_refused(refused, "only the requester withdraws");
     let object = world.review("ada", "withdrawn", json!({"decision": "Withdraw"})).await;
     assert_eq!(stamps(&object.expect("ada may")), ["ada"]);
 }
@@ -202,8 +173,8 @@ async fn reviewers_write_reviews_and_nothing_else() {
     ] {
         for user in ["ada", "bob"] {
             let api = world.api::<PublishRequest>(user).await;
-            let patch = Patch::Merge(json!({"status": lie}));
-            let message = refusal(api.patch_status("fields", &PatchParams::default(), &patch).await);
+            let patch = json!({"status": lie});
+            let message = refusal(api.merge_status("fields", &patch).await);
             assert!(message.contains("are written by the operator"), "{lie}: {message}");
         }
     }
@@ -215,8 +186,7 @@ async fn a_dry_run_of_a_review_is_not_signed() {
     world.accepted("dry").await;
     let api = world.api::<PublishRequest>("bob").await;
     let review = json!({"reviewer": "bob", "decision": "Approve", "reviewedDigest": DIGEST});
-    let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review}]);
-    let patch: Patch<()> = Patch::Json(serde_json::from_value(patch).expect("a JSON patch"));
+    let patch = json_patch(json!([{"op": "add", "path": "/status/reviews/-", "value": review}]));
     let params = PatchParams {
         dry_run: true,
         ..PatchParams::default()

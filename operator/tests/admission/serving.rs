@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::service::{account, listener, pki, replica, webhooks};
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::World;
 use k8s_openapi::api::core::v1::Secret;
-use kube::api::{Patch, PatchParams};
 use kube::{Api, Client};
 use rustls::{ClientConfig, RootCertStore};
 use rustls_pki_types::pem::PemObject as _;
@@ -50,11 +50,7 @@ async fn is_ready(observe: SocketAddr) -> Result<(), String> {
     let mut answer = String::new();
     let read = stream.read_to_string(&mut answer).await;
     read.map_err(|error| error.to_string())?;
-    if answer.starts_with("HTTP/1.1 200") {
-        Ok(())
-    } else {
-        Err(answer)
-    }
+    ensure(answer.starts_with("HTTP/1.1 200"), answer)
 }
 
 /// Asks in bob's name, as `shown` (the stem of a certificate), or without one.
@@ -130,10 +126,7 @@ async fn nobody_is_refused_while_the_certificate_is_renewed() {
     let before = bundle().await;
     let due = json!({"stringData": {"renew-at": "2026-01-01T00:00:00Z"}});
     let secrets = Api::<Secret>::namespaced(client.clone(), "confman-system");
-    secrets
-        .patch("confman-admission-tls", &PatchParams::default(), &Patch::Merge(&due))
-        .await
-        .expect("it is due");
+    secrets.merge("confman-admission-tls", &due).await.expect("it is due");
     let (mut asked, mut renewed_at) = (0, None);
     // Until every replica shows the new one: it looks every ten seconds, and waits five more.
     while renewed_at.is_none_or(|at: Instant| at.elapsed() < Duration::from_secs(17)) {

@@ -1,13 +1,12 @@
 //! What cannot be is said in a condition that names field and limit; the others go on.
 
-use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::api::{ApiExt as _, assert_condition};
+use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
-use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 use crate::world::{CLUSTER, World, request_spec};
@@ -15,8 +14,7 @@ use crate::world::{CLUSTER, World, request_spec};
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_without_its_secrets_says_which() {
     let mut world = World::empty(1).await;
-    let operator = world.start_operator("one").await;
-    world.keep_operator(operator);
+    world.restart_operator_as("one").await;
     world
         .create_cluster(json!({"auth": {"apiKeysSecretRef": {"name": "nobody-made-it"}}}))
         .await;
@@ -47,17 +45,14 @@ async fn a_cluster_without_its_secrets_says_which() {
 async fn an_operator_that_is_not_let_in_says_how_and_goes_on_when_it_is() {
     let mut world = World::closed(1).await;
     world.write_keys().await;
-    let operator = world.start_operator("one").await;
-    world.keep_operator(operator);
+    world.restart_operator_as("one").await;
     world.create_cluster(json!({})).await;
     let stalled = world.wait_cluster("Stalled", "True").await;
-    let conditions = stalled.status.unwrap_or_default().conditions;
     let command = format!(
         "kubectl -n {0} create rolebinding confman-cluster-host --clusterrole=confman-cluster-host --serviceaccount={0}:confman-operator",
         world.namespace
     );
-    let told = |found: &Condition| found.reason == "Forbidden" && found.message.contains(&command);
-    assert!(conditions.iter().any(told), "{conditions:?}");
+    assert_condition(&stalled, "Forbidden", &command);
     crate::rights::let_in(&world.client, &world.namespace).await;
     world.start_nodes().await;
     world.wait_cluster("Ready", "True").await;
@@ -69,26 +64,16 @@ async fn what_somebody_else_made_under_a_name_of_the_cluster_is_left_alone() {
     world.write_keys().await;
     let service = json!({"metadata": {"name": CLUSTER, "labels": {"whose": "somebody-elses"}},
         "spec": {"ports": [{"port": 80}]}});
-    let service: Service = serde_json::from_value(service).expect("a Service");
     let services = world.api::<Service>();
-    services
-        .create(&PostParams::default(), &service)
-        .await
-        .expect("it can be made");
-    let operator = world.start_operator("one").await;
-    world.keep_operator(operator);
+    services.must_create(service).await;
+    world.restart_operator_as("one").await;
     world.create_cluster(json!({})).await;
     let stalled = world.wait_cluster("Stalled", "True").await;
-    let conditions = stalled.status.unwrap_or_default().conditions;
-    let told = |found: &Condition| found.reason == "NameTaken" && found.message.contains("Service demo");
-    assert!(conditions.iter().any(told), "{conditions:?}");
+    assert_condition(&stalled, "NameTaken", "Service demo");
     let left = services.get(CLUSTER).await.expect("it is still there");
     assert_eq!(left.labels().get("whose").map(String::as_str), Some("somebody-elses"));
     assert_eq!(left.spec.and_then(|spec| Some(spec.ports?.first()?.port)), Some(80));
-    services
-        .delete(CLUSTER, &DeleteParams::default())
-        .await
-        .expect("it can be deleted");
+    services.must_delete(CLUSTER).await;
     world.start_nodes().await;
     world.wait_cluster("Ready", "True").await;
 }
@@ -107,27 +92,14 @@ async fn a_namespace_of_a_missing_cluster_or_without_a_stamp_says_so() {
     };
     lost.spec.cluster_ref.name = "nowhere".to_owned();
     for object in [&bare, &lost] {
-        world
-            .api()
-            .create(&PostParams::default(), object)
-            .await
-            .expect("it can be made");
+        world.api::<ConfigNamespace>().must_create(object).await;
     }
     for (name, type_, reason) in [
         ("stamped", "Stalled", "Forbidden"),
         ("bare", "Stalled", "NotStamped"),
         ("lost", "Reconciling", "ClusterMissing"),
     ] {
-        let conditions = world
-            .wait_namespace(name, type_)
-            .await
-            .status
-            .unwrap_or_default()
-            .conditions;
-        assert!(
-            conditions.iter().any(|condition| condition.reason == reason),
-            "{name}: {conditions:?}"
-        );
+        assert_condition(&world.wait_namespace(name, type_).await, reason, "");
     }
 }
 
@@ -184,21 +156,12 @@ async fn what_only_the_cluster_can_refuse_is_said_with_the_field() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_path_that_names_a_key_is_no_config_namespace() {
     let world = World::serving(1).await;
-    world.create_request("first", "ada", "v1").await;
-    world.wait_state("first", "PendingReview").await;
-    let reviewed = world.review("first", "bob", Decision::Approve).await;
-    reviewed.expect("the review is stored");
-    world.wait_state("first", "Published").await;
+    world.publish("first", "v1").await;
     world
         .create_namespace("clash", "/teams/payments/api-version", "platform")
         .await;
-    let status = world
-        .wait_namespace("clash", "Stalled")
-        .await
-        .status
-        .unwrap_or_default();
-    let told = |found: &Condition| found.reason == "NameTaken" && found.message.contains("is taken");
-    assert!(status.conditions.iter().any(told), "{:?}", status.conditions);
+    let stalled = world.wait_namespace("clash", "Stalled").await;
+    assert_condition(&stalled, "NameTaken", "is taken");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -254,30 +217,22 @@ async fn an_object_that_nobody_can_read_hides_no_other() {
         world.api::<PublishRequest>().get("deep").await.is_err(),
         "it cannot be read"
     );
-    world.create_request("good", "ada", "v2").await;
-    world.wait_state("good", "PendingReview").await;
-    confman_operator_testing::wait::eventually("the deep one is reported", async || {
+    world.pending("good", "v2").await;
+    eventually("the deep one is reported", async || {
         let path = format!(
             "/apis/confman.io/v1alpha1/namespaces/{}/publishrequests/deep",
             world.namespace
         );
         let request = http::Request::get(path).body(Vec::new()).expect("a request");
         let text = world.client.request_text(request).await.expect("it is there");
-        if text.contains("\"reason\":\"Unreadable\"") {
-            Ok(())
-        } else {
-            Err(Value::String(text))
-        }
+        ensure(text.contains("\"reason\":\"Unreadable\""), Value::String(text))
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_affinity_that_no_pod_can_have_is_said_with_its_field_and_a_good_one_is_that_of_the_pods() {
-    let mut world = World::empty(1).await;
-    world.write_keys().await;
-    let operator = world.start_operator("one").await;
-    world.keep_operator(operator);
+    let world = World::operated(1).await;
     let on_disks = |values: &[&str]| {
         let disk = json!({"key": "disk", "operator": "In", "values": values});
         json!({"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {
@@ -294,21 +249,13 @@ async fn an_affinity_that_no_pod_can_have_is_said_with_its_field_and_a_good_one_
 
     let good = json!({"spec": {"placement": {"affinity": on_disks(&["fast"])}}});
     let api = world.api::<ConfmanCluster>();
-    let corrected = api.patch(CLUSTER, &PatchParams::default(), &Patch::Merge(good)).await;
+    let corrected = api.merge(CLUSTER, &good).await;
     corrected.expect("it can be changed");
     eventually("the pods have it", async || {
-        let set = world
-            .api::<StatefulSet>()
-            .get_opt(CLUSTER)
-            .await
-            .expect("it can be read");
+        let set = world.api::<StatefulSet>().find(CLUSTER).await;
         let pod = set.and_then(|set| set.spec?.template.spec);
         let found = json!(pod.and_then(|pod| pod.affinity));
-        if found["nodeAffinity"] == on_disks(&["fast"])["nodeAffinity"] {
-            Ok(())
-        } else {
-            Err(found)
-        }
+        ensure(found["nodeAffinity"] == on_disks(&["fast"])["nodeAffinity"], found)
     })
     .await;
 }

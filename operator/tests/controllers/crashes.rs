@@ -3,20 +3,19 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, PublishRequest};
+use confman_operator_testing::api::{ApiExt as _, conditions, has};
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use kube::ResourceExt as _;
-use kube::api::DeleteParams;
 use serde_json::json;
 
 use crate::day_two::{carried_out, change, scale, serving};
 use crate::kubelet::Kubelet;
 use crate::process::Process;
-use crate::proxy::{Ending, Manner, Proxy};
+use crate::proxy::{Ending, Manner};
 use crate::relay::Relay;
-use crate::rights;
-use crate::world::{CLUSTER, World, has, request_spec};
+use crate::world::{CLUSTER, World, request_spec, steps};
 
 /// Looks that an operator may need for one object after another one has ended in the middle.
 const LOOKS: usize = 3;
@@ -31,7 +30,7 @@ enum Life {
 
 /// Runs an operator that ends as `ending` says, unless `reached` is so before.
 async fn live(world: &World, ending: Ending, reached: impl AsyncFn() -> bool) -> Life {
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Ends(ending)).await;
+    let proxy = world.proxy(Manner::Ends(ending)).await;
     let operator = world.start_operator_over(proxy.config(), "mortal");
     let seen = eventually("an end", async || if reached().await { Ok(()) } else { Err("not yet") });
     // What was waited for may be the last thing but one that it does.
@@ -48,7 +47,7 @@ async fn live(world: &World, ending: Ending, reached: impl AsyncFn() -> bool) ->
 
 /// Runs an operator until `reached` is so, which must take no more than a few calls of the kind `look`.
 async fn recover(world: &World, look: &str, reached: impl AsyncFn() -> bool) {
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Honest).await;
+    let proxy = world.proxy(Manner::Honest).await;
     let operator = world.start_operator_over(proxy.config(), "mortal");
     eventually("what was begun ends", async || {
         if reached().await { Ok(()) } else { Err("not yet") }
@@ -109,8 +108,7 @@ async fn a_request_is_decided_once_wherever_the_operator_ends() {
         recover(&world, &look, async || is_in("PendingReview").await).await;
         // One approval is there when the operator ends, the other one comes before the next one begins.
         for reviewer in ["bob", "cleo"] {
-            let reviewed = world.review(&name, reviewer, Decision::Approve).await;
-            reviewed.expect("the review is stored");
+            world.decide(&name, reviewer, Decision::Approve).await;
             if reviewer == "bob" {
                 let is_counted = async || status().await.counted_approvals == Some(1);
                 is_short |= matches!(live(&world, at(number), is_counted).await, Life::Short);
@@ -130,7 +128,7 @@ async fn a_request_is_decided_once_wherever_the_operator_ends() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_is_decided_once_wherever_the_operator_ends_in_its_talk_with_a_node() {
     let world = careful().await;
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Honest).await;
+    let proxy = world.proxy(Manner::Honest).await;
     let mut crashes = 0;
     for pieces in 1.. {
         let name = format!("crashed-{pieces}");
@@ -151,8 +149,7 @@ async fn a_request_is_decided_once_wherever_the_operator_ends_in_its_talk_with_a
         ask_carefully(&world, &name).await;
         let mut is_short = crashes_before("PendingReview").await;
         for reviewer in ["bob", "cleo"] {
-            let reviewed = world.review(&name, reviewer, Decision::Approve).await;
-            reviewed.expect("the review is stored");
+            world.decide(&name, reviewer, Decision::Approve).await;
         }
         is_short |= crashes_before("Published").await;
         expect_published_once(&world.request(&name).await);
@@ -161,28 +158,20 @@ async fn a_request_is_decided_once_wherever_the_operator_ends_in_its_talk_with_a
         }
         crashes += 1;
         // Or each operator would have more to ask about than the one before.
-        let deleted = world
-            .api::<PublishRequest>()
-            .delete(&name, &DeleteParams::default())
-            .await;
-        deleted.expect("it can be deleted");
+        world.api::<PublishRequest>().must_delete(&name).await;
     }
     assert!(crashes >= 4, "only {crashes} crashes");
 }
 
 fn expect_published_once(object: &PublishRequest) {
     let (name, status) = (object.name_any(), object.status.clone().unwrap_or_default());
-    let steps = status
-        .recorded
-        .iter()
-        .map(|step| (step.step.as_str(), step.actor.as_str()));
     let expected = [
         ("Submitted", "user:ada"),
         ("Approved", "user:bob"),
         ("Approved", "user:cleo"),
         ("Published", "user:cleo"),
     ];
-    assert_eq!(steps.collect::<Vec<_>>(), expected, "{name}");
+    assert_eq!(steps(&status), expected, "{name}");
     assert_eq!(
         (status.counted_approvals, status.published_version),
         (Some(2), Some(1)),
@@ -208,7 +197,7 @@ async fn a_namespace_is_declared_and_projected_wherever_the_operator_ends() {
             .create_namespace_with(&name, &format!("/teams/{name}"), "platform", projections)
             .await;
         let is_done = async || {
-            let object = world.api::<ConfigNamespace>().get(&name).await.expect("it is there");
+            let object = world.api::<ConfigNamespace>().must_get(&name).await;
             let conditions = object.status.unwrap_or_default().conditions;
             has(&conditions, "Ready", "True") && has(&conditions, "Projected", "True")
         };
@@ -232,22 +221,8 @@ async fn a_cluster_is_made_once_however_often_the_operator_ends() {
     let world = World::empty(1).await;
     world.write_keys().await;
     world.create_cluster(json!({})).await;
-    let is_ready = async || {
-        let cluster = world
-            .api::<confman_crds::ConfmanCluster>()
-            .get(CLUSTER)
-            .await
-            .expect("it is there");
-        has(&cluster.status.unwrap_or_default().conditions, "Ready", "True")
-    };
-    let first = async |name: &str| {
-        world
-            .api::<Secret>()
-            .get_opt(name)
-            .await
-            .expect("it can be read")?
-            .uid()
-    };
+    let is_ready = async || has(&conditions(&world.cluster().await), "Ready", "True");
+    let first = async |name: &str| world.api::<Secret>().find(name).await?.uid();
     let (mut crashes, mut authority) = (0, None);
     let bootstrap = async {
         // Each operator gets one call further than the one before, over what those have left.
@@ -263,7 +238,7 @@ async fn a_cluster_is_made_once_however_often_the_operator_ends() {
     };
     tokio::join!(bootstrap, world.start_nodes());
     assert!(crashes >= 10, "only {crashes} crashes");
-    let set = world.api::<StatefulSet>().get(CLUSTER).await.expect("it is there");
+    let set = world.api::<StatefulSet>().must_get(CLUSTER).await;
     assert_eq!(set.metadata.generation, Some(1), "no pod has a reason to restart");
 }
 

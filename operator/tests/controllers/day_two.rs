@@ -4,19 +4,19 @@
 use std::time::Duration;
 
 use confman_api::ids::{ConfigKey, NamespacePath};
-use confman_api::internal::Decision;
 use confman_crds::{ConfmanCluster, ConfmanClusterStatus};
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::api::{ApiExt as _, has};
+use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::kubelet::Kubelet;
-use crate::world::{CLUSTER, World, has};
+use crate::world::{CLUSTER, World};
 
 /// Reads the same value of node 0 again and again, which stays whatever comes and goes.
 struct Reader {
@@ -66,39 +66,26 @@ pub(crate) async fn serving_with(most: u8, spec: Value, make: impl AsyncFnOnce(&
     let mut world = World::empty(most).await;
     make(&world).await;
     world.write_keys().await;
-    let operator = world.start_operator("one").await;
-    world.keep_operator(operator);
+    world.restart_operator_as("one").await;
     world.create_cluster(spec).await;
     let kubelet = world.start_kubelet();
     world.wait_cluster("Ready", "True").await;
-    world.create_namespace("payments", "/teams/payments", "platform").await;
-    world.wait_namespace("payments", "Ready").await;
-    world.create_request("first", "ada", "v1").await;
-    world.wait_state("first", "PendingReview").await;
-    let approved = world.review("first", "bob", Decision::Approve).await;
-    approved.expect("the review is stored");
-    world.wait_state("first", "Published").await;
+    world.declare_payments(json!({})).await;
+    world.publish("first", "v1").await;
     (world, kubelet)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_storage_class_that_does_not_exist_is_corrected_before_the_cluster_begins() {
-    let mut world = World::empty(1).await;
-    world.write_keys().await;
-    let operator = world.start_operator("one").await;
-    world.keep_operator(operator);
+    let world = World::operated(1).await;
     let storage = |size: &str, class: &str| json!({"storage": {"size": size, "storageClassName": class}});
     world.create_cluster(storage("10Ti", "fats")).await;
     let asked = async |class: &str| {
         eventually(&format!("the volume is of the class {class}"), async || {
             let claims = world.api::<PersistentVolumeClaim>();
-            let claim = claims.get_opt("data-demo-0").await.expect("it can be read");
+            let claim = claims.find("data-demo-0").await;
             let found = claim.and_then(|claim| claim.spec?.storage_class_name);
-            if found.as_deref() == Some(class) {
-                Ok(())
-            } else {
-                Err(found)
-            }
+            ensure(found.as_deref() == Some(class), found)
         })
         .await;
     };
@@ -117,15 +104,15 @@ pub(crate) async fn scale(world: &World, replicas: i32) -> kube::Result<()> {
 }
 
 pub(crate) async fn change(world: &World, spec: Value) {
-    let patch = Patch::Merge(json!({ "spec": spec }));
+    let patch = json!({ "spec": spec });
     let api = world.api::<ConfmanCluster>();
-    let changed = api.patch(CLUSTER, &PatchParams::default(), &patch).await;
+    let changed = api.merge(CLUSTER, &patch).await;
     changed.expect("the spec can be changed");
 }
 
 /// The cluster once the last change of its spec is carried out; until then its status.
 pub(crate) async fn carried_out(world: &World, members: usize) -> Result<ConfmanCluster, ConfmanClusterStatus> {
-    let cluster = world.api::<ConfmanCluster>().get(CLUSTER).await.expect("it is there");
+    let cluster = world.cluster().await;
     let status = cluster.status.clone().unwrap_or_default();
     let is_current = status.observed_generation == cluster.metadata.generation;
     if is_current && has(&status.conditions, "Ready", "True") && status.members.len() == members {
@@ -142,7 +129,7 @@ async fn settled(world: &World, members: usize) -> ConfmanCluster {
 }
 
 async fn pods(world: &World) -> Option<i32> {
-    let set = world.api::<StatefulSet>().get(CLUSTER).await.expect("it is there");
+    let set = world.api::<StatefulSet>().must_get(CLUSTER).await;
     set.spec.and_then(|spec| spec.replicas)
 }
 
@@ -210,11 +197,9 @@ async fn make_local_volume(world: &World, claim: &str, host: &str) {
         "claimRef": {"namespace": world.namespace, "name": claim},
         "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
             {"key": "kubernetes.io/hostname", "operator": "In", "values": [host]}]}]}}}});
-    let volume: PersistentVolume = serde_json::from_value(volume).expect("a volume");
-    let made = Api::all(world.client.clone())
-        .create(&PostParams::default(), &volume)
+    Api::<PersistentVolume>::all(world.client.clone())
+        .must_create(volume)
         .await;
-    made.expect("it can be made");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -251,7 +236,7 @@ async fn a_node_whose_machine_is_gone_with_its_volume_comes_back_as_a_new_member
 async fn consent(world: &World, cluster_id: &str) {
     let patch = json!({"metadata": {"annotations": {"confman.io/recover-quorum": cluster_id}}});
     let api = world.api::<ConfmanCluster>();
-    let given = api.patch(CLUSTER, &PatchParams::default(), &Patch::Merge(&patch)).await;
+    let given = api.merge(CLUSTER, &patch).await;
     given.expect("it can be annotated");
 }
 
@@ -259,8 +244,7 @@ async fn consent(world: &World, cluster_id: &str) {
 async fn a_lost_majority_says_so_and_is_recovered_once_somebody_consents() {
     let (world, _kubelet) = serving(3, 3).await;
     settled(&world, 3).await;
-    world.create_request("open", "ada", "v2").await;
-    world.wait_state("open", "PendingReview").await;
+    world.pending("open", "v2").await;
     let lost = world.cluster_id().await;
     consent(&world, &lost).await;
     let too_early = world.wait_cluster_reason("NothingLost").await;
@@ -272,13 +256,10 @@ async fn a_lost_majority_says_so_and_is_recovered_once_somebody_consents() {
     for ordinal in [1, 2] {
         let claims = world.api::<PersistentVolumeClaim>();
         let name = format!("data-demo-{ordinal}");
-        claims
-            .delete(&name, &DeleteParams::default())
-            .await
-            .expect("it is there");
+        claims.must_delete(&name).await;
         let pods = world.api::<Pod>();
         let name = format!("demo-{ordinal}");
-        pods.delete(&name, &DeleteParams::default()).await.expect("it is there");
+        pods.must_delete(&name).await;
     }
     let advice = world.wait_cluster_reason("QuorumLost").await;
     for told in ["demo-1", "demo-2", &format!("confman.io/recover-quorum={lost}")] {
@@ -302,8 +283,7 @@ async fn a_lost_majority_says_so_and_is_recovered_once_somebody_consents() {
     assert_eq!(recovered, Some(format!("{lost}-2")));
     assert!(world.read("api-version").await.is_some(), "what was published is kept");
     world.wait_state("open", "Withdrawn").await;
-    world.create_request("next", "ada", "v3").await;
-    world.wait_state("next", "PendingReview").await;
+    world.pending("next", "v3").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -311,8 +291,7 @@ async fn a_cluster_that_is_made_again_goes_on_with_its_values_once_it_is_told_wh
     let (world, _kubelet) = serving(3, 3).await;
     let (id, another) = (world.cluster_id().await, uuid::Uuid::new_v4().to_string());
     let api = world.api::<ConfmanCluster>();
-    let deleted = api.delete(CLUSTER, &DeleteParams::default()).await;
-    deleted.expect("it can be deleted");
+    api.must_delete(CLUSTER).await;
     eventually("its pods are gone", async || {
         let pods = world.api::<Pod>().list(&ListParams::default()).await;
         let left = pods.expect("pods can be listed").items.len();
@@ -328,11 +307,10 @@ async fn a_cluster_that_is_made_again_goes_on_with_its_values_once_it_is_told_wh
     let adopted = world.wait_cluster("Ready", "True").await;
     assert_eq!(adopted.status.and_then(|status| status.cluster_id), Some(id));
     assert!(world.read("api-version").await.is_some(), "what was published is there");
-    world.create_request("next", "ada", "v2").await;
-    world.wait_state("next", "PendingReview").await;
+    world.pending("next", "v2").await;
 
-    let other = Patch::Merge(json!({"spec": {"adoptClusterId": another}}));
-    let refused = api.patch(CLUSTER, &PatchParams::default(), &other).await;
+    let other = json!({"spec": {"adoptClusterId": another}});
+    let refused = api.merge(CLUSTER, &other).await;
     let refused = refused.expect_err("it is this cluster now").to_string();
     assert!(refused.contains("spec.adoptClusterId"), "{refused}");
 }
@@ -342,11 +320,11 @@ async fn a_stateful_set_that_is_deleted_without_its_pods_comes_back_and_restarts
     let (world, kubelet) = serving(3, 3).await;
     kubelet.started();
     let sets = world.api::<StatefulSet>();
-    let before = sets.get(CLUSTER).await.expect("it is there").uid();
+    let before = sets.must_get(CLUSTER).await.uid();
     let deleted = sets.delete(CLUSTER, &DeleteParams::orphan()).await;
     deleted.expect("it can be deleted");
     eventually("another one has adopted the pods", async || {
-        let set = sets.get_opt(CLUSTER).await.expect("it can be read");
+        let set = sets.find(CLUSTER).await;
         let status = set.filter(|set| set.uid() != before).and_then(|set| set.status);
         let up_to_date = status.as_ref().and_then(|status| status.updated_replicas);
         if up_to_date == Some(3) { Ok(()) } else { Err(status) }

@@ -3,14 +3,14 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
+use confman_operator_testing::api::{ApiExt as _, assert_condition, has};
 use confman_operator_testing::wait::eventually;
-use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::api::{ListParams, Patch, PatchParams, PostParams};
+use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
-use crate::world::{CLUSTER, World, has};
+use crate::world::{CLUSTER, World};
 
 /// Another Kubernetes namespace, from which objects refer to the cluster of `world`.
 struct Elsewhere<'a> {
@@ -25,7 +25,7 @@ impl Elsewhere<'_> {
 
     /// Writes the namespace `name` as `author`, stamped.
     async fn declare(&self, name: &str, path: &str, (author, workflow): (&str, Value)) {
-        let present = self.api().get_opt(name).await.expect("it can be read");
+        let present = self.api().find(name).await;
         let in_force = present.and_then(|present| present.status?.governance_stamp);
         let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"name": name},
             "spec": {"clusterRef": {"name": CLUSTER, "namespace": self.world.namespace}, "path": path, "workflow": workflow}});
@@ -40,14 +40,8 @@ impl Elsewhere<'_> {
 
     /// Waits for the condition `type_` with `reason`, and gives its message.
     async fn wait(&self, name: &str, type_: &str, reason: &str) -> String {
-        eventually(&format!("{name} is {type_}/{reason}"), async || {
-            let object = self.api().get(name).await.expect("it is there");
-            let conditions = object.status.unwrap_or_default().conditions;
-            let is_it = |found: &&Condition| found.type_ == type_ && found.reason == reason;
-            let found = conditions.iter().find(is_it).map(|found| found.message.clone());
-            found.ok_or(conditions)
-        })
-        .await
+        let is_it = |found: &Condition| found.type_ == type_ && found.reason == reason;
+        self.api().wait_message(name, reason, is_it).await
     }
 }
 
@@ -60,17 +54,15 @@ async fn agree(world: &World, reviewer: &str) {
         world
             .stamper
             .governance_review(&id, &id, &pending.expect("it is shown"), (reviewer, Decision::Approve));
-    let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review}]);
-    let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));
     let api = world.api::<ConfmanCluster>();
-    let added = api.patch_status(CLUSTER, &PatchParams::default(), &patch).await;
+    let added = api.add_review(CLUSTER, review).await;
     added.expect("without admission it is stored");
 }
 
 /// Waits until nothing waits for anybody, and a stamp is in force.
 async fn wait_governed(world: &World, stamp_before: Option<&str>) -> ConfmanCluster {
     eventually("what was asked for is in force", async || {
-        let object = world.api::<ConfmanCluster>().get(CLUSTER).await.expect("it is there");
+        let object = world.cluster().await;
         let status = object.status.clone().unwrap_or_default();
         let is_new = status.governance_stamp.is_some() && status.governance_stamp.as_deref() != stamp_before;
         if is_new && status.governance.is_none() {
@@ -85,8 +77,7 @@ async fn wait_governed(world: &World, stamp_before: Option<&str>) -> ConfmanClus
 /// Waits until an Event says `note`.
 async fn wait_event(world: &World, note: &str) {
     eventually(&format!("an Event says: {note}"), async || {
-        let events = world.api::<Event>().list(&ListParams::default()).await;
-        let events = events.expect("Events can be read").items.into_iter();
+        let events = world.events().await.into_iter();
         let notes: Vec<_> = events.filter_map(|event| event.note).collect();
         let is_said = notes.iter().any(|said| said == note);
         if is_said { Ok(()) } else { Err(notes) }
@@ -168,7 +159,7 @@ async fn a_root_admin_is_added_by_one_and_agreed_to_by_another() {
     wait_governed(&world, stamp_of(&added).as_deref()).await;
     let api = world.api::<ConfmanCluster>();
     eventually("nobody else writes it", async || {
-        let mut object = api.get(CLUSTER).await.expect("it is there");
+        let mut object = api.must_get(CLUSTER).await;
         object.spec.root_admins = three.map(str::to_owned).into();
         let old = asked.annotations()[GOVERNANCE_STAMP].clone();
         object.annotations_mut().insert(GOVERNANCE_STAMP.to_owned(), old);
@@ -176,24 +167,12 @@ async fn a_root_admin_is_added_by_one_and_agreed_to_by_another() {
     })
     .await;
     let stalled = world.wait_cluster("Stalled", "True").await;
-    let conditions = stalled.status.unwrap_or_default().conditions;
-    let told = |found: &Condition| {
-        found.reason == "StaleGovernanceStamp" && found.message.contains("annotate confmancluster demo")
-    };
-    assert!(conditions.iter().any(told), "{conditions:?}");
+    assert_condition(&stalled, "StaleGovernanceStamp", "annotate confmancluster demo");
 
     // Nobody else is heard.
     world.change_cluster("mallory", admins(&["user:mallory"])).await;
-    eventually("mallory is refused", async || {
-        let status = api.get(CLUSTER).await.expect("it is there").status.unwrap_or_default();
-        let refused = |found: &Condition| found.type_ == "Stalled" && found.reason == "Forbidden";
-        if status.conditions.iter().any(refused) {
-            Ok(())
-        } else {
-            Err(status.conditions)
-        }
-    })
-    .await;
+    let is_refused = |found: &Condition| found.type_ == "Stalled" && found.reason == "Forbidden";
+    api.wait_message(CLUSTER, "mallory is refused", is_refused).await;
     world.change_cluster("platform", admins(&two)).await;
     world.wait_cluster("Ready", "True").await;
 }

@@ -4,23 +4,31 @@
 use std::time::{Duration, Instant};
 
 use confman_api::internal::Decision;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::coordination::v1::Lease;
-use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use crate::proxy::{Ending, Manner, Proxy};
+use crate::proxy::{Ending, Manner};
 use crate::reader::place;
-use crate::rights;
-use crate::world::{CLUSTER, World, request_spec};
+use crate::world::{CLUSTER, World, request_for};
 
 const REQUESTS: usize = 12;
 
 /// What the pods of the cluster are made by: they are replaced when it changes.
 async fn pods(world: &World) -> (Option<String>, Option<i64>) {
-    let set = world.api::<StatefulSet>().get(CLUSTER).await.expect("it is there");
+    let set = world.api::<StatefulSet>().must_get(CLUSTER).await;
     (set.metadata.uid, set.metadata.generation)
+}
+
+/// Makes a request for each of many keys; their names.
+async fn ask_many(world: &World) -> Vec<String> {
+    let names: Vec<_> = (0..REQUESTS).map(|number| format!("key-{number}")).collect();
+    for name in &names {
+        world.ask(name, "ada", request_for(name)).await;
+    }
+    names
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -28,15 +36,8 @@ async fn each_request_is_decided_once_whatever_happens_between_operator_and_api_
     let mut world = World::serving(1).await;
     world.stop_operator().await;
     let set = pods(&world).await;
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Faulty).await;
-    let operator = world.start_operator_over(proxy.config(), "in-trouble");
-    world.keep_operator(operator);
-    let names: Vec<_> = (0..REQUESTS).map(|number| format!("key-{number}")).collect();
-    for name in &names {
-        let mut spec = request_spec("v1");
-        spec.key.clone_from(name);
-        world.ask(name, "ada", spec).await;
-    }
+    let proxy = world.restart_operator_behind(Manner::Faulty, "in-trouble").await;
+    let names = ask_many(&world).await;
     for (index, name) in names.iter().enumerate() {
         world.wait_state(name, "PendingReview").await;
         let decision = if index % 4 == 3 {
@@ -44,8 +45,7 @@ async fn each_request_is_decided_once_whatever_happens_between_operator_and_api_
         } else {
             Decision::Approve
         };
-        let reviewed = world.review(name, "bob", decision).await;
-        reviewed.expect("the review is stored");
+        world.decide(name, "bob", decision).await;
     }
     for (index, name) in names.iter().enumerate() {
         let (state, steps, version): (_, &[_], _) = if index % 4 == 3 {
@@ -87,16 +87,10 @@ async fn each_request_is_decided_once_whatever_happens_between_operator_and_api_
 async fn whoever_always_comes_second_waits_longer_each_time_and_gets_there() {
     const CONFLICTS: usize = 6;
     let mut world = World::serving(1).await;
-    world.stop_operator().await;
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Conflicts(CONFLICTS)).await;
-    let operator = world.start_operator_over(proxy.config(), "second");
-    world.keep_operator(operator);
-    let names: Vec<_> = (0..REQUESTS).map(|number| format!("key-{number}")).collect();
-    for name in &names {
-        let mut spec = request_spec("v1");
-        spec.key.clone_from(name);
-        world.ask(name, "ada", spec).await;
-    }
+    let proxy = world
+        .restart_operator_behind(Manner::Conflicts(CONFLICTS), "second")
+        .await;
+    let names = ask_many(&world).await;
     for name in &names {
         world.wait_state(name, "PendingReview").await;
         let status = world.request(name).await.status.unwrap_or_default();
@@ -120,15 +114,10 @@ async fn whoever_always_comes_second_waits_longer_each_time_and_gets_there() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_happens_while_connections_are_silent_is_found_out() {
     let mut world = World::serving(1).await;
-    world.stop_operator().await;
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Honest).await;
-    let operator = world.start_operator_over(proxy.config(), "deaf");
-    world.keep_operator(operator);
-    world.create_request("before", "ada", "v1").await;
-    world.wait_state("before", "PendingReview").await;
+    let proxy = world.restart_operator_behind(Manner::Honest, "deaf").await;
+    world.pending("before", "v1").await;
     proxy.freeze();
-    world.create_request("meanwhile", "ada", "v2").await;
-    world.wait_state("meanwhile", "PendingReview").await;
+    world.pending("meanwhile", "v2").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -141,7 +130,7 @@ async fn whoever_cannot_renew_the_lease_stops_before_another_one_leads() {
         about,
         only_writes: false,
     };
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Ends(ending)).await;
+    let proxy = world.proxy(Manner::Ends(ending)).await;
     let first = world.start_operator_over(proxy.config(), "one");
     proxy.ended().await;
     let cut_off = Instant::now();
@@ -164,13 +153,12 @@ async fn whoever_cannot_renew_the_lease_stops_before_another_one_leads() {
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_lost_the_lease_leads_again_when_nobody_else_does() {
     let world = World::serving(1).await;
-    let taken = Patch::Merge(json!({"spec": {"holderIdentity": "somebody who is gone"}}));
+    let taken = json!({"spec": {"holderIdentity": "somebody who is gone"}});
     let leases = world.api::<Lease>();
-    let written = leases.patch("confman-operator", &PatchParams::default(), &taken).await;
+    let written = leases.merge("confman-operator", &taken).await;
     written.expect("the lease can be written");
     world.operator().is_idle().await;
-    world.create_request("afterwards", "ada", "v1").await;
-    world.wait_state("afterwards", "PendingReview").await;
+    world.pending("afterwards", "v1").await;
     // Not by what is left of the last turn.
     assert_eq!(world.operator().page().await["leads"], true);
 }

@@ -2,13 +2,13 @@
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
+use confman_operator_testing::api::{ApiExt as _, has};
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
-use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
-use crate::world::{World, has};
+use crate::world::World;
 
 /// Makes these the reviews of what the object `name` waits for.
 async fn review(world: &World, name: &str, said: &[(&str, Decision)]) {
@@ -22,27 +22,22 @@ async fn review(world: &World, name: &str, said: &[(&str, Decision)]) {
         .iter()
         .map(|said| world.stamper.governance_review(&cluster_id, &uid, &pending, *said))
         .collect();
-    let patch = Patch::Merge(json!({"status": {"reviews": reviews}}));
+    let patch = json!({"status": {"reviews": reviews}});
     let api = world.api::<ConfigNamespace>();
-    let written = api.patch_status(name, &PatchParams::default(), &patch).await;
+    let written = api.merge_status(name, &patch).await;
     written.expect("without admission it is stored");
 }
 
 /// Waits until `what` is so of `payments`.
 async fn wait_status(world: &World, what: &str, is_so: impl Fn(&ConfigNamespaceStatus) -> bool) {
-    eventually(what, async || {
-        let object = world.api::<ConfigNamespace>().get("payments").await;
-        let status = object.expect("it is there").status.unwrap_or_default();
-        if is_so(&status) { Ok(()) } else { Err(status) }
-    })
-    .await;
+    let is_so = |object: &ConfigNamespace| object.status.as_ref().is_some_and(&is_so);
+    world.api().wait("payments", what, is_so).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
-    world.create_namespace("payments", "/teams/payments", "platform").await;
-    world.wait_namespace("payments", "Ready").await;
+    world.declare_payments(json!({})).await;
     // Whoever reads ConfigMaps here would read the values: a reader more.
     let projections = json!({"projections": [{"configMapName": "files", "format": "json"}]});
     world.change_namespace("payments", "platform", projections).await;
@@ -56,7 +51,7 @@ async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
         "waiting for people is not work"
     );
     let maps = world.api::<ConfigMap>();
-    assert!(maps.get_opt("files").await.expect("it can be read").is_none());
+    assert!(maps.find("files").await.is_none());
 
     let (own, anothers) = (("platform", Decision::Approve), ("deputy", Decision::Approve));
     review(&world, "payments", &[own]).await;
@@ -71,7 +66,7 @@ async fn looser_governance_holds_once_another_admin_agrees_in_the_status() {
     let ready = world.wait_namespace("payments", "Ready").await;
     assert_eq!(ready.status.and_then(|status| status.governance), None);
     eventually("the projection is there", async || {
-        let found = maps.get_opt("files").await.expect("it can be read");
+        let found = maps.find("files").await;
         found.ok_or("not yet")
     })
     .await;
@@ -99,10 +94,7 @@ async fn a_tree_that_is_applied_at_once_is_declared_from_its_top() {
 async fn an_approval_of_looser_governance_that_is_taken_back_completes_nothing() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     let roles = |viewers: &[&str]| json!({"roles": {"admin": ["serviceaccount:git/sync"], "viewer": viewers}});
-    world
-        .create_namespace_with("payments", "/teams/payments", "platform", roles(&["user:ada"]))
-        .await;
-    world.wait_namespace("payments", "Ready").await;
+    world.declare_payments(roles(&["user:ada"])).await;
     // What a machine asks for takes two people.
     let machine = "system:serviceaccount:git:sync";
     world
@@ -130,13 +122,8 @@ async fn an_approval_of_looser_governance_that_is_taken_back_completes_nothing()
 #[tokio::test(flavor = "multi_thread")]
 async fn an_object_that_adopts_a_path_and_loosens_it_has_it_once_another_admin_agrees() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
-    world.create_namespace("payments", "/teams/payments", "platform").await;
-    world.wait_namespace("payments", "Ready").await;
-    let deleted = world
-        .api::<ConfigNamespace>()
-        .delete("payments", &DeleteParams::default())
-        .await;
-    deleted.expect("it can be deleted");
+    world.declare_payments(json!({})).await;
+    world.api::<ConfigNamespace>().must_delete("payments").await;
     let courier = world.courier().await;
     eventually("the path is free", async || {
         let known = courier.namespaces().await.expect("the cluster answers");

@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::nodes::Nodes;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, PodSpec};
-use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::json;
 use tokio::runtime::Handle;
@@ -164,10 +164,7 @@ impl Worker {
     async fn keep(&self, name: &str, uid: Option<&String>, is_kept: bool) -> kube::Result<()> {
         let finalizers: &[&str] = if is_kept { &[RUNS] } else { &[] };
         let patch = json!({"metadata": {"uid": uid, "finalizers": finalizers}});
-        let patched = self
-            .pods
-            .patch(name, &PatchParams::default(), &Patch::Merge(&patch))
-            .await;
+        let patched = self.pods.merge(name, &patch).await;
         patched.map(drop)
     }
 
@@ -176,10 +173,7 @@ impl Worker {
             "state": {"running": {}}});
         let status = json!({"status": {"phase": "Running", "containerStatuses": [container],
             "conditions": [{"type": "Ready", "status": "True"}]}});
-        let patched = self
-            .pods
-            .patch_status(name, &PatchParams::default(), &Patch::Merge(&status))
-            .await;
+        let patched = self.pods.merge_status(name, &status).await;
         patched.map(drop)
     }
 }

@@ -6,18 +6,17 @@ use std::time::{Duration, Instant};
 
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, PublishRequest};
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::{ensure, eventually};
 use futures::{StreamExt as _, TryStreamExt as _};
 use kube::ResourceExt as _;
-use kube::api::{Patch, PatchParams};
 use kube::runtime::{WatchStreamExt as _, watcher};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use crate::process::Process;
-use crate::proxy::{Manner, Proxy};
-use crate::rights;
-use crate::world::{World, request_spec};
+use crate::proxy::Manner;
+use crate::world::{World, request_for, request_spec};
 
 /// People at work at the same moment.
 const AT_ONCE: usize = 24;
@@ -77,8 +76,8 @@ async fn decide(world: &World, count: usize) {
 /// Time until a change of a namespace that has nothing to do with it is taken up.
 async fn other_namespace(world: &World, text: &str) -> Duration {
     let (api, began) = (world.api::<ConfigNamespace>(), Instant::now());
-    let patch = Patch::Merge(json!({"spec": {"description": text}}));
-    let changed = api.patch("payments", &PatchParams::default(), &patch).await;
+    let patch = json!({"spec": {"description": text}});
+    let changed = api.merge("payments", &patch).await;
     let generation = changed.expect("it can be changed").metadata.generation;
     eventually("the namespace is looked at", async || {
         let status = api
@@ -87,11 +86,7 @@ async fn other_namespace(world: &World, text: &str) -> Duration {
             .ok()
             .and_then(|object| object.status)
             .unwrap_or_default();
-        if status.observed_generation == generation {
-            Ok(())
-        } else {
-            Err(status)
-        }
+        ensure(status.observed_generation == generation, status)
     })
     .await;
     began.elapsed()
@@ -100,9 +95,7 @@ async fn other_namespace(world: &World, text: &str) -> Duration {
 /// Time until the cluster has a request of that namespace.
 async fn other_request(world: &World, name: &str) -> Duration {
     let began = Instant::now();
-    let mut spec = request_spec("v1");
-    name.clone_into(&mut spec.key);
-    world.ask(name, "ada", spec).await;
+    world.ask(name, "ada", request_for(name)).await;
     world.wait_state(name, "PendingReview").await;
     began.elapsed()
 }
@@ -134,7 +127,7 @@ async fn many_requests_at_once_are_all_decided() {
         .unwrap_or(100);
     let mut world = World::serving(1).await;
     world.stop_operator().await;
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Honest).await;
+    let proxy = world.proxy(Manner::Honest).await;
     let operator = Process::start(&world, &proxy);
     let namespaces = count.div_ceil(EACH);
     let declaring = futures::stream::iter(0..namespaces).for_each_concurrent(AT_ONCE, async |number| {

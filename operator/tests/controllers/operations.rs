@@ -5,12 +5,13 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::{Decision, Governance, NamespaceSettings};
 use confman_api::namespace::{PublishMode, SchemaBinding, Workflow};
 use confman_crds::{PublishRequest, PublishRequestSpec, PublishRequestStatus};
-use confman_operator_testing::wait::eventually;
-use kube::api::{Patch, PatchParams};
+use confman_operator_testing::api::{ApiExt as _, has, json_patch};
+use confman_operator_testing::wait::{ensure, eventually};
+use kube::api::PatchParams;
 use serde_json::{Value, json};
 
 use crate::reader::{KEY, place};
-use crate::world::{World, has};
+use crate::world::{World, steps};
 
 /// A spec about `api-version`, with `more` in it.
 fn spec(more: Value) -> PublishRequestSpec {
@@ -23,8 +24,7 @@ fn spec(more: Value) -> PublishRequestSpec {
 async fn publish(world: &World, name: &str, more: Value) -> PublishRequestStatus {
     world.ask(name, "ada", spec(more)).await;
     world.wait_state(name, "PendingReview").await;
-    let reviewed = world.review(name, "bob", Decision::Approve).await;
-    reviewed.expect("the review is stored");
+    world.decide(name, "bob", Decision::Approve).await;
     world.wait_state(name, "Published").await.status.unwrap_or_default()
 }
 
@@ -36,8 +36,7 @@ async fn under(governance: Governance) -> World {
     let settings = NamespaceSettings::governed(governance);
     let made = world.http().set_namespace(&teams, &settings, None).await;
     assert!(matches!(made, Ok(Governed::InForce(_))), "{made:?}");
-    world.create_namespace("payments", "/teams/payments", "platform").await;
-    world.wait_namespace("payments", "Ready").await;
+    world.declare_payments(json!({})).await;
     world
 }
 
@@ -124,12 +123,10 @@ async fn what_is_approved_waits_for_a_publisher_where_the_namespace_says_so() {
         ..Governance::inherited()
     })
     .await;
-    world.create_request("manual", "ada", "v2").await;
-    let pending = world.wait_state("manual", "PendingReview").await;
+    let pending = world.pending("manual", "v2").await;
     let status = pending.status.unwrap_or_default();
     assert_eq!(status.eligible_approvers, ["user:bob", "user:cleo", "user:platform"]);
-    let reviewed = world.review("manual", "bob", Decision::Approve).await;
-    reviewed.expect("the review is stored");
+    world.decide("manual", "bob", Decision::Approve).await;
     let approved = world.wait_state("manual", "Approved").await;
     assert!(has(
         &approved.status.clone().unwrap_or_default().conditions,
@@ -144,29 +141,19 @@ async fn what_is_approved_waits_for_a_publisher_where_the_namespace_says_so() {
     eventually("ada is refused", async || {
         let status = world.request("manual").await.status.unwrap_or_default();
         let reason = status.refused_reviews.first().map(|refused| refused.reason.clone());
-        if reason.as_deref() == Some("Forbidden") {
-            Ok(())
-        } else {
-            Err(status)
-        }
+        ensure(reason.as_deref() == Some("Forbidden"), status)
     })
     .await;
     let object = world.request("manual").await;
     let review = json!({"reviewer": "bob", "decision": "Publish", "reviewedDigest": object.status.as_ref().map(|status| &status.digest),
         "stamp": world.stamper.review(&object, "bob", Decision::Publish)});
-    let patch = json!([{"op": "replace", "path": "/status/reviews/0", "value": review}]);
-    let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));
+    let patch = json_patch(json!([{"op": "replace", "path": "/status/reviews/0", "value": review}]));
     let api = world.api::<PublishRequest>();
     let replaced = api.patch_status("manual", &PatchParams::default(), &patch).await;
     replaced.expect("an open review can be changed by its author");
     let status = world.wait_state("manual", "Published").await.status.unwrap_or_default();
-    let steps: Vec<_> = status
-        .recorded
-        .iter()
-        .map(|step| (step.step.as_str(), step.actor.as_str()))
-        .collect();
     assert_eq!(
-        steps,
+        steps(&status),
         [
             ("Submitted", "user:ada"),
             ("Approved", "user:bob"),
@@ -244,28 +231,19 @@ async fn an_object_may_hold_the_address_of_a_secret() {
 #[tokio::test(flavor = "multi_thread")]
 async fn decided_requests_go_when_the_cluster_says_so_and_no_tool_keeps_them() {
     let world = World::bootstrapped(1, json!({"requests": {"ttlAfterFinished": "1s"}})).await;
-    world.create_namespace("payments", "/teams/payments", "platform").await;
-    world.wait_namespace("payments", "Ready").await;
+    world.declare_payments(json!({})).await;
     for name in ["tracked", "loose", "open"] {
-        world.create_request(name, "ada", name).await;
-        world.wait_state(name, "PendingReview").await;
+        world.pending(name, name).await;
     }
     let track = json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": "apps:confman.io/PublishRequest:apps/tracked"}}});
     let api = world.api::<PublishRequest>();
-    let tracked = api
-        .patch("tracked", &PatchParams::default(), &Patch::Merge(&track))
-        .await;
+    let tracked = api.merge("tracked", &track).await;
     tracked.expect("it can be annotated");
     for name in ["tracked", "loose"] {
-        let reviewed = world.review(name, "bob", Decision::Reject).await;
-        reviewed.expect("the review is stored");
+        world.decide(name, "bob", Decision::Reject).await;
     }
-    eventually("the loose one is gone", async || match api.get_opt("loose").await {
-        Ok(None) => Ok(()),
-        other => Err(format!("{other:?}")),
-    })
-    .await;
+    api.wait_gone("loose").await;
     for name in ["tracked", "open"] {
-        assert!(api.get_opt(name).await.expect("an answer").is_some(), "{name} stays");
+        assert!(api.find(name).await.is_some(), "{name} stays");
     }
 }

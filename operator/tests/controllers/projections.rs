@@ -2,14 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::internal::Decision;
-use confman_crds::{ConfigNamespace, PublishRequest};
-use confman_operator_testing::wait::eventually;
+use confman_crds::ConfigNamespace;
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::core::v1::ConfigMap;
-use k8s_openapi::api::events::v1::Event;
 use kube::ResourceExt as _;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use serde_json::json;
 
 use crate::world::{World, request_spec};
@@ -19,7 +17,7 @@ const SOON: Duration = Duration::from_secs(10);
 
 async fn wait_data(world: &World, name: &str, file: &str, text: &str) -> ConfigMap {
     eventually(&format!("{name} holds {text}"), async || {
-        let map = world.api::<ConfigMap>().get_opt(name).await.expect("it can be read");
+        let map = world.api::<ConfigMap>().find(name).await;
         let data = map.clone().and_then(|map| map.data).unwrap_or_default();
         let is_there = data.get(file).is_some_and(|found| found.contains(text));
         map.filter(|_| is_there).ok_or(data)
@@ -27,34 +25,8 @@ async fn wait_data(world: &World, name: &str, file: &str, text: &str) -> ConfigM
     .await
 }
 
-async fn publish(world: &World, name: &str, value: &str) {
-    world.create_request(name, "ada", value).await;
-    world.wait_state(name, "PendingReview").await;
-    let reviewed = world.review(name, "bob", Decision::Approve).await;
-    reviewed.expect("the review is stored");
-    world.wait_state(name, "Published").await;
-}
-
-/// Reason and message of the condition `type_`.
-fn condition(object: &ConfigNamespace, type_: &str) -> Option<(String, String, String)> {
-    let conditions = object.status.clone().unwrap_or_default().conditions;
-    let found = conditions.into_iter().find(|condition| condition.type_ == type_)?;
-    Some((found.status, found.reason, found.message))
-}
-
 async fn wait_projected(world: &World, reason: &str) -> String {
-    eventually(&format!("the projections are {reason}"), async || {
-        let object = world
-            .api::<ConfigNamespace>()
-            .get("payments")
-            .await
-            .expect("it is there");
-        match condition(&object, "Projected") {
-            Some((_, found, message)) if found == reason => Ok(message),
-            other => Err(other),
-        }
-    })
-    .await
+    world.wait_namespace_reason("payments", "Projected", reason).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,11 +34,9 @@ async fn a_config_map_follows_what_is_published_and_nothing_else() {
     let world = World::bootstrapped(1, json!({})).await;
     let projections = json!({"projections": [{"configMapName": "files", "format": "keys"},
         {"configMapName": "whole", "format": "json", "effective": true}]});
-    world
-        .create_namespace_with("payments", "/teams/payments", "platform", projections)
-        .await;
+    world.create_payments(projections).await;
     wait_projected(&world, "Projected").await;
-    publish(&world, "first", "v1").await;
+    world.publish("first", "v1").await;
     let began = Instant::now();
     let files = wait_data(&world, "files", "api-version", "v1").await;
     assert!(began.elapsed() < SOON, "{:?}", began.elapsed());
@@ -77,51 +47,37 @@ async fn a_config_map_follows_what_is_published_and_nothing_else() {
     // A hand edit, also one that only adds, is undone and told.
     let maps = world.api::<ConfigMap>();
     let edit = json!({"data": {"api-version": "evil", "more": "x"}});
-    let edited = maps.patch("files", &PatchParams::default(), &Patch::Merge(&edit)).await;
+    let edited = maps.merge("files", &edit).await;
     edited.expect("anybody with the right may");
     let restored = wait_data(&world, "files", "api-version", "v1").await;
     assert_eq!(restored.data.unwrap_or_default().len(), 1);
-    maps.delete("files", &DeleteParams::default())
-        .await
-        .expect("it can be deleted");
+    maps.must_delete("files").await;
     wait_data(&world, "files", "api-version", "v1").await;
     eventually("the edit is told", async || {
-        let events = world.api::<Event>().list(&ListParams::default()).await.expect("events");
-        events
-            .items
-            .iter()
-            .any(|event| event.reason.as_deref() == Some("EditUndone"))
-            .then_some(())
-            .ok_or(())
+        let events = world.events().await.into_iter();
+        let reasons: Vec<_> = events.filter_map(|event| event.reason).collect();
+        ensure(reasons.iter().any(|reason| reason == "EditUndone"), reasons)
     })
     .await;
 
     // One that is not wanted any more goes.
     let fewer = json!({"spec": {"projections": [{"configMapName": "files", "format": "keys"}]}});
     let namespaces = world.api::<ConfigNamespace>();
-    let patched = namespaces
-        .patch("payments", &PatchParams::default(), &Patch::Merge(&fewer))
-        .await;
+    let patched = namespaces.merge("payments", &fewer).await;
     patched.expect("it can be changed");
-    eventually("the other one is gone", async || {
-        let found = maps.get_opt("whole").await.expect("it can be read");
-        if found.is_none() { Ok(()) } else { Err(found) }
-    })
-    .await;
+    maps.wait_gone("whole").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_config_map_follows_what_is_published_while_an_edit_of_its_namespace_is_refused() {
     let world = World::bootstrapped(1, json!({})).await;
     let projections = json!({"projections": [{"configMapName": "files", "format": "keys"}]});
-    world
-        .create_namespace_with("payments", "/teams/payments", "platform", projections)
-        .await;
+    world.create_payments(projections).await;
     wait_projected(&world, "Projected").await;
     let refused = json!({"owner": "mallory", "projections": [{"configMapName": "other", "format": "json"}]});
     world.change_namespace("payments", "mallory", refused).await;
     world.wait_namespace("payments", "Stalled").await;
-    publish(&world, "first", "v1").await;
+    world.publish("first", "v1").await;
     wait_data(&world, "files", "api-version", "v1").await;
     let other = world.api::<ConfigMap>().get_opt("other").await;
     assert_eq!(other.expect("it can be read"), None);
@@ -133,19 +89,15 @@ async fn a_config_map_that_somebody_else_made_is_never_taken_over() {
     let own = json!({"metadata": {"name": "files"}, "data": {"mine": "1"}});
     let own: ConfigMap = serde_json::from_value(own).expect("a ConfigMap");
     let maps = world.api::<ConfigMap>();
-    maps.create(&PostParams::default(), &own).await.expect("it can be made");
+    maps.must_create(&own).await;
     let projections = json!({"projections": [{"configMapName": "files", "format": "keys"}]});
-    world
-        .create_namespace_with("payments", "/teams/payments", "platform", projections)
-        .await;
+    world.create_payments(projections).await;
     let message = wait_projected(&world, "NameTaken").await;
     assert!(message.contains("ConfigMap files"), "{message}");
     world.wait_namespace("payments", "Stalled").await;
-    let left = maps.get("files").await.expect("it is there");
+    let left = maps.must_get("files").await;
     assert_eq!((left.data, left.metadata.annotations), (own.data, None));
-    maps.delete("files", &DeleteParams::default())
-        .await
-        .expect("it can be deleted");
+    maps.must_delete("files").await;
     wait_projected(&world, "Projected").await;
 }
 
@@ -153,26 +105,21 @@ async fn a_config_map_that_somebody_else_made_is_never_taken_over() {
 async fn values_that_are_too_many_for_a_config_map_are_reported_and_never_cut() {
     let world = World::bootstrapped(1, json!({})).await;
     let projections = json!({"projections": [{"configMapName": "files", "format": "keys"}]});
-    world
-        .create_namespace_with("payments", "/teams/payments", "platform", projections)
-        .await;
-    publish(&world, "first", "v1").await;
+    world.create_payments(projections).await;
+    world.publish("first", "v1").await;
     wait_data(&world, "files", "api-version", "v1").await;
-    let id = world.cluster_id().await;
     let large = "x".repeat(120_000);
     for number in 0..9 {
         let mut spec = request_spec(&large);
         spec.key = format!("large-{number}");
         let name = spec.key.clone();
-        spec.requested_by = Some(world.stamper.requester(&id, &world.namespace, &name, &spec, "ada"));
-        world.create_request_of(&name, spec).await.expect("it can be made");
+        world.ask(&name, "ada", spec).await;
         world.wait_state(&name, "PendingReview").await;
-        let reviewed = world.review(&name, "bob", Decision::Approve).await;
-        reviewed.expect("the review is stored");
+        world.decide(&name, "bob", Decision::Approve).await;
     }
     let message = wait_projected(&world, "TooLarge").await;
     assert!(message.contains("1048576 bytes"), "{message}");
-    let left = world.api::<ConfigMap>().get("files").await.expect("it is there");
+    let left = world.api::<ConfigMap>().must_get("files").await;
     let data = left.data.unwrap_or_default();
     assert!(
         data.values().all(|text| text == "v1" || text.len() == large.len()),
@@ -186,21 +133,11 @@ async fn what_happens_over_http_is_seen_in_kubernetes_at_once() {
     let both = json!({"defaults": {"workflow": {"channels": ["kubernetes", "http"]}}});
     let world = World::bootstrapped(1, both).await;
     let roles = json!({"roles": {"editor": ["key:reader", "user:ada"], "publisher": ["user:bob"]}});
-    world
-        .create_namespace_with("payments", "/teams/payments", "platform", roles)
-        .await;
-    world.wait_namespace("payments", "Ready").await;
-    world.create_request("by-object", "ada", "v1").await;
-    world.wait_state("by-object", "PendingReview").await;
+    world.declare_payments(roles).await;
+    world.pending("by-object", "v1").await;
 
     // A request without an object shows as a number, and who asked for it as an event.
-    let options = ClientOptions {
-        endpoints: vec![world.nodes.http_url(0)],
-        credential: Credential::ApiKey(crate::reader::KEY.to_owned()),
-        ca_pem: None,
-        timeout: Duration::from_secs(5),
-    };
-    let http = Client::new(&options).expect("a client");
+    let http = world.reader(1);
     let ask = async |key: String| {
         let body = json!({"namespace": "/teams/payments", "key": key, "value": "blue"});
         let body = serde_json::from_value(body).expect("a request");
@@ -214,8 +151,8 @@ async fn what_happens_over_http_is_seen_in_kubernetes_at_once() {
             open += 1;
         }
         looks += 1;
-        let events = world.api::<Event>().list(&ListParams::default()).await.expect("events");
-        let notes: Vec<_> = events.items.into_iter().filter_map(|event| event.note).collect();
+        let events = world.events().await.into_iter();
+        let notes: Vec<_> = events.filter_map(|event| event.note).collect();
         let found = notes
             .iter()
             .any(|note| note.starts_with("key:reader asked for a change of colour"));
@@ -225,11 +162,7 @@ async fn what_happens_over_http_is_seen_in_kubernetes_at_once() {
     ask("size".to_owned()).await;
     let began = Instant::now();
     let pending = eventually("every request is counted", async || {
-        let object = world
-            .api::<ConfigNamespace>()
-            .get("payments")
-            .await
-            .expect("it is there");
+        let object = world.api::<ConfigNamespace>().must_get("payments").await;
         let status = object.status.unwrap_or_default();
         if status.pending_requests == Some(open + 1) {
             Ok(began.elapsed())
@@ -240,11 +173,7 @@ async fn what_happens_over_http_is_seen_in_kubernetes_at_once() {
     .await;
 
     // A review that did not come through the object shows in it.
-    let object = world
-        .api::<PublishRequest>()
-        .get("by-object")
-        .await
-        .expect("it is there");
+    let object = world.request("by-object").await;
     let courier = world.courier().await;
     let id = confman_api::ids::RequestId::parse(&object.uid().expect("a uid")).expect("an id");
     let stamp = world.stamper.review(&object, "bob", Decision::Approve);

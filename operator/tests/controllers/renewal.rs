@@ -1,9 +1,9 @@
 //! What ends is followed by the next one while nodes run: certificates and stamp keys.
 
 use confman_operator::admission::Signer;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::Secret;
-use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::json;
 
 use crate::world::World;
@@ -13,12 +13,12 @@ const RENEW_AT: &str = "confman.io/renew-at";
 /// Lets the time of the certificates in `name` come, and gives the Secret with the next ones.
 pub(crate) async fn renewed(world: &World, name: &str) -> Secret {
     let api = world.api::<Secret>();
-    let before = api.get(name).await.expect("it is there").data;
+    let before = api.must_get(name).await.data;
     let due = json!({"metadata": {"annotations": {RENEW_AT: "2020-01-01T00:00:00Z"}}});
-    let patched = api.patch(name, &PatchParams::default(), &Patch::Merge(&due)).await;
+    let patched = api.merge(name, &due).await;
     patched.expect("it can be annotated");
     eventually(&format!("{name} is made again"), async || {
-        let now = api.get(name).await.expect("it is there");
+        let now = api.must_get(name).await;
         if now.data == before { Err("as before") } else { Ok(now) }
     })
     .await
@@ -38,8 +38,7 @@ async fn nodes_and_courier_go_on_with_their_next_certificates() {
         })
         .await;
     }
-    world.create_request("after", "ada", "v2").await;
-    world.wait_state("after", "PendingReview").await;
+    world.pending("after", "v2").await;
     world.wait_cluster("Ready", "True").await;
 }
 
@@ -55,9 +54,7 @@ async fn a_cluster_learns_the_next_stamp_key_from_the_one_before() {
     // The key that the cluster began with has a month left, so admission makes the next one.
     let secret = json!({"metadata": {"name": "confman-stamp-keys"},
         "stringData": {"keys.json": json!([world.stamper.pair()]).to_string()}});
-    let secret: Secret = serde_json::from_value(secret).expect("a Secret");
-    let made = world.api().create(&PostParams::default(), &secret).await;
-    made.expect("it can be made");
+    world.api::<Secret>().must_create(secret).await;
     let signer = Signer::ensure(&world.client, &world.namespace).await;
     let signer = signer.expect("the keys can be renewed");
     assert_eq!(
@@ -70,6 +67,5 @@ async fn a_cluster_learns_the_next_stamp_key_from_the_one_before() {
         (known.len() == 2).then_some(()).ok_or(known)
     })
     .await;
-    world.create_request("after", "ada", "v2").await;
-    world.wait_state("after", "PendingReview").await;
+    world.pending("after", "v2").await;
 }

@@ -1,32 +1,24 @@
 //! Operators that stop in the middle, and two at once.
 
 use confman_api::internal::Decision;
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::coordination::v1::Lease;
 use serde_json::json;
 
 use crate::process::Process;
-use crate::proxy::{Manner, Proxy};
-use crate::rights;
+use crate::proxy::Manner;
 use crate::world::{Operator, World};
 
 async fn holder(world: &World) -> Option<String> {
-    let lease = world
-        .api::<Lease>()
-        .get_opt("confman-operator")
-        .await
-        .expect("Leases can be read");
+    let lease = world.api::<Lease>().find("confman-operator").await;
     lease.and_then(|lease| lease.spec?.holder_identity)
 }
 
 async fn wait_holder(world: &World, name: &str) {
     eventually(&format!("{name} leads"), async || {
         let holder = holder(world).await;
-        if holder.as_deref() == Some(name) {
-            Ok(())
-        } else {
-            Err(holder)
-        }
+        ensure(holder.as_deref() == Some(name), holder)
     })
     .await;
 }
@@ -40,35 +32,28 @@ async fn an_operator_that_restarts_during_bootstrap_bootstraps_once() {
     world.start_nodes().await;
     // Ends somewhere between the first Secret and the last status, and holds its lease until that ends by itself.
     first.kill();
-    let second = world.start_operator("two").await;
-    world.keep_operator(second);
+    world.restart_operator_as("two").await;
     let cluster = world.wait_cluster("Ready", "True").await;
     assert_eq!(
         cluster.status.unwrap_or_default().cluster_id,
         Some(world.cluster_id().await)
     );
-    world.create_namespace("payments", "/teams/payments", "platform").await;
-    world.wait_namespace("payments", "Ready").await;
+    world.declare_payments(json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_that_restarts_loses_no_request_and_counts_no_approval_twice() {
     let mut world = World::serving(1).await;
-    world.create_request("during", "ada", "v2").await;
-    world.wait_state("during", "PendingReview").await;
+    world.pending("during", "v2").await;
     world.stop_operator().await;
     world.create_request("meanwhile", "ada", "v3").await;
-    world
-        .review("during", "bob", Decision::Approve)
-        .await
-        .expect("the review is stored");
+    world.decide("during", "bob", Decision::Approve).await;
     world.restart_operator().await;
     let status = world.wait_state("during", "Published").await.status.unwrap_or_default();
     assert_eq!((status.counted_approvals, status.published_version), (Some(1), Some(1)));
     world.wait_state("meanwhile", "PendingReview").await;
     world.restart_operator().await;
-    world.create_request("after", "ada", "v4").await;
-    world.wait_state("after", "PendingReview").await;
+    world.pending("after", "v4").await;
     let again = world.request("during").await.status.unwrap_or_default();
     assert_eq!(again.recorded, status.recorded);
 }
@@ -79,7 +64,7 @@ async fn of_two_operators_one_leads_and_hands_over() {
     world.write_keys().await;
     let first = world.start_operator("one").await;
     wait_holder(&world, "one").await;
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Honest).await;
+    let proxy = world.proxy(Manner::Honest).await;
     let second = world.start_operator_over(proxy.config(), "two");
     world.create_cluster(json!({})).await;
     world.start_nodes().await;
@@ -95,8 +80,7 @@ async fn of_two_operators_one_leads_and_hands_over() {
     first.stop().await;
     wait_holder(&world, "two").await;
     world.keep_operator(second);
-    world.create_namespace("payments", "/teams/payments", "platform").await;
-    world.wait_namespace("payments", "Ready").await;
+    world.declare_payments(json!({})).await;
     assert!(!proxy.writes().is_empty(), "now it does");
 }
 
@@ -104,12 +88,11 @@ async fn of_two_operators_one_leads_and_hands_over() {
 async fn a_leader_that_wakes_up_beside_its_successor_undoes_nothing() {
     let mut world = World::serving(1).await;
     world.stop_operator().await;
-    let proxy = Proxy::start(rights::config(&world.namespace).await, Manner::Honest).await;
+    let proxy = world.proxy(Manner::Honest).await;
     let sleeper = Process::start(&world, &proxy);
     let approve = async |name: &str| {
         world.wait_state(name, "PendingReview").await;
-        let reviewed = world.review(name, "bob", Decision::Approve).await;
-        reviewed.expect("the review is stored");
+        world.decide(name, "bob", Decision::Approve).await;
     };
     world.create_request("older", "ada", "v1").await;
     approve("older").await;

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use confman_operator_testing::api::ApiExt as _;
 use k8s_openapi::api::rbac::v1::{ClusterRole, Role, RoleBinding};
-use kube::api::{DeleteParams, DynamicObject, Patch, PatchParams, PostParams};
+use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::core::{ApiResource, GroupVersionKind};
 use kube::{Api, Client, Config, ResourceExt as _};
 use serde::Deserialize as _;
@@ -68,15 +69,13 @@ pub(crate) async fn withhold_secrets(client: &Client, namespace: &str, secrets: 
         json!({"apiGroups": [""], "resources": ["secrets"], "verbs": ["get", "patch", "delete"], "resourceNames": secrets}),
     ];
     rules.as_array_mut().expect("a list").extend(of_secrets);
-    let role: Role = serde_json::from_value(json!({"metadata": {"name": "narrow"}, "rules": rules})).expect("a role");
-    let api = Api::namespaced(client.clone(), namespace);
-    api.create(&PostParams::default(), &role).await.expect("it can be made");
+    let role = json!({"metadata": {"name": "narrow"}, "rules": rules});
+    Api::<Role>::namespaced(client.clone(), namespace)
+        .must_create(role)
+        .await;
     bind(client, namespace, namespace, "Role", "narrow").await;
     let bindings = Api::<RoleBinding>::namespaced(client.clone(), namespace);
-    let unbound = bindings
-        .delete(&format!("{HOST}-{namespace}"), &DeleteParams::default())
-        .await;
-    unbound.expect("it can be taken away");
+    bindings.must_delete(&format!("{HOST}-{namespace}")).await;
 }
 
 /// Gives the operator of `from` a role in `namespace`.
@@ -84,11 +83,8 @@ pub(crate) async fn bind(client: &Client, namespace: &str, from: &str, kind: &st
     let binding = json!({"metadata": {"name": format!("{role}-{from}")},
         "subjects": [{"kind": "ServiceAccount", "name": OPERATOR, "namespace": from}],
         "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": kind, "name": role}});
-    let binding: RoleBinding = serde_json::from_value(binding).expect("a binding");
-    let made = Api::namespaced(client.clone(), namespace)
-        .create(&PostParams::default(), &binding)
-        .await;
-    made.expect("it can be bound");
+    let api = Api::<RoleBinding>::namespaced(client.clone(), namespace);
+    api.must_create(binding).await;
 }
 
 /// How the operator of `namespace` reaches the API server.

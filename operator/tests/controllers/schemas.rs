@@ -5,9 +5,8 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::Governance;
 use confman_api::namespace::SchemaBinding;
 use confman_crds::ConfigNamespace;
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::api::ApiExt as _;
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::json;
 use serde_json::value::RawValue;
 
@@ -29,22 +28,14 @@ async fn in_force(world: &World) -> Option<Governance> {
 }
 
 async fn wait_reason(world: &World, name: &str, reason: &str) -> String {
-    eventually(&format!("{name} says {reason}"), async || {
-        let object = world.api::<ConfigNamespace>().get(name).await.expect("it is there");
-        let conditions = object.status.unwrap_or_default().conditions;
-        let found = conditions.iter().find(|condition| condition.reason == reason);
-        found.map(|found| found.message.clone()).ok_or(conditions)
-    })
-    .await
+    world.api::<ConfigNamespace>().wait_reason(name, reason).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_schema_in_a_config_map_holds_until_its_new_digest_is_stamped() {
     let world = World::bootstrapped(1, json!({})).await;
     let schema = |text: &str| json!({"schema": {"configMapRef": {"name": "schemas", "key": "payments.json", "digest": digest(text)}}});
-    world
-        .create_namespace_with("payments", "/teams/payments", "platform", schema(NUMBERS))
-        .await;
+    world.create_payments(schema(NUMBERS)).await;
     let message = wait_reason(&world, "payments", "SchemaMissing").await;
     assert!(
         message.contains("no ConfigMap schemas with an entry payments.json"),
@@ -54,8 +45,8 @@ async fn a_schema_in_a_config_map_holds_until_its_new_digest_is_stamped() {
 
     let maps = world.api::<ConfigMap>();
     let map = json!({"metadata": {"name": "schemas"}, "data": {"payments.json": NUMBERS}});
-    let map = serde_json::from_value(map).expect("a ConfigMap");
-    maps.create(&PostParams::default(), &map).await.expect("it can be made");
+
+    maps.must_create(map).await;
     world.wait_namespace("payments", "Ready").await;
     let bound = Some(SchemaBinding::Inline(NUMBERS.to_owned()));
     assert_eq!(in_force(&world).await.expect("it is declared").schema, bound);
@@ -64,10 +55,8 @@ async fn a_schema_in_a_config_map_holds_until_its_new_digest_is_stamped() {
     world.wait_namespace("payments", "SchemaValid").await;
 
     // Whoever may write ConfigMaps changes nothing.
-    let laxer = Patch::Merge(json!({"data": {"payments.json": ANYTHING}}));
-    maps.patch("schemas", &PatchParams::default(), &laxer)
-        .await
-        .expect("it can be changed");
+    let laxer = json!({"data": {"payments.json": ANYTHING}});
+    maps.merge("schemas", &laxer).await.expect("it can be changed");
     let message = wait_reason(&world, "payments", "SchemaChanged").await;
     assert!(
         message.contains("-o go-template='{{index .data \"payments.json\"}}' | sha256sum"),
@@ -100,10 +89,7 @@ async fn a_stored_schema_is_bound_at_one_revision() {
     };
     assert_eq!(store(NUMBERS).await, 1);
     let schema = json!({"schema": {"ref": {"path": "/teams", "revision": 1}}});
-    world
-        .create_namespace_with("payments", "/teams/payments", "platform", schema)
-        .await;
-    world.wait_namespace("payments", "Ready").await;
+    world.declare_payments(schema).await;
     assert_eq!(store(ANYTHING).await, 2);
     world.create_request("text", "ada", "no number").await;
     world.wait_reason("text", "ValidationFailed").await;
@@ -113,9 +99,7 @@ async fn a_stored_schema_is_bound_at_one_revision() {
 async fn published_values_that_fall_short_of_the_schema_are_reported() {
     let world = World::bootstrapped(1, json!({})).await;
     let schema = json!({"schema": {"inline": r#"{"required": ["region"]}"#}});
-    world
-        .create_namespace_with("payments", "/teams/payments", "platform", schema)
-        .await;
+    world.create_payments(schema).await;
     let message = wait_reason(&world, "payments", "ValuesBreakSchema").await;
     assert!(message.contains("region"), "{message}");
 }

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use confman_crds::ConfmanCluster;
 use confman_operator::confman_cluster::certificates::Authority;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::api::{ApiResource, DynamicObject, Patch, PatchParams, PostParams};
+use kube::api::{ApiResource, DynamicObject, PostParams};
 use kube::core::GroupVersionKind;
 use kube::{Api, ResourceExt as _};
 use rustls::pki_types::pem::PemObject as _;
@@ -19,15 +19,14 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
+use crate::day_two::change;
 use crate::world::{CLUSTER, World};
 
 const KEYS: &str = "first:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 
 async fn make_secret(world: &World, name: &str, entries: Value) -> Secret {
     let secret = json!({"metadata": {"name": name}, "stringData": entries});
-    let secret: Secret = serde_json::from_value(secret).expect("a Secret");
-    let made = world.api().create(&PostParams::default(), &secret).await;
-    made.expect("it can be made")
+    world.api().must_create(secret).await
 }
 
 /// The CA that is published for clients.
@@ -91,13 +90,6 @@ async fn clients_see_a_certificate_of_the_cluster_that_renews_itself() {
     .await;
 }
 
-async fn set(world: &World, spec: Value) {
-    let patch = Patch::Merge(json!({ "spec": spec }));
-    let api = world.api::<ConfmanCluster>();
-    let changed = api.patch(CLUSTER, &PatchParams::default(), &patch).await;
-    changed.expect("the spec can be changed");
-}
-
 /// The Secret that the pods take their certificate for clients from.
 async fn mounted(world: &World) -> Option<String> {
     let set = world.api::<StatefulSet>().get_opt(CLUSTER).await;
@@ -108,10 +100,7 @@ async fn mounted(world: &World) -> Option<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn certificates_of_others_are_waited_for_and_their_absence_says_what_to_do() {
-    let mut world = World::empty(1).await;
-    world.write_keys().await;
-    let operator = world.start_operator("one").await;
-    world.keep_operator(operator);
+    let world = World::operated(1).await;
     world
         .create_cluster(json!({"tls": {"mode": "secret", "secretRef": {"name": "own"}}}))
         .await;
@@ -132,7 +121,7 @@ async fn certificates_of_others_are_waited_for_and_their_absence_says_what_to_do
         .expect("it is let in");
 
     let issuer = json!({"name": "company", "kind": "ClusterIssuer"});
-    set(
+    change(
         &world,
         json!({"tls": {"mode": "certManager", "secretRef": null, "issuerRef": issuer}}),
     )
@@ -170,10 +159,7 @@ async fn install_cert_manager(world: &World) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sealing_keys_reach_the_nodes_and_their_absence_says_what_to_do() {
-    let mut world = World::empty(1).await;
-    world.write_keys().await;
-    let operator = world.start_operator("one").await;
-    world.keep_operator(operator);
+    let world = World::operated(1).await;
     world
         .create_cluster(json!({"encryptionKeySecretRef": {"name": "sealing"}}))
         .await;
@@ -184,9 +170,9 @@ async fn sealing_keys_reach_the_nodes_and_their_absence_says_what_to_do() {
     world.nodes.mount(&secret, "sealing");
     let unusable = world.wait_cluster_reason("EncryptionKeysNotInUse").await;
     assert!(unusable.contains("demo-0"), "{unusable}");
-    let keys = Patch::Merge(json!({"stringData": {"keys": KEYS}}));
+    let keys = json!({"stringData": {"keys": KEYS}});
     let secrets = world.api::<Secret>();
-    let secret = secrets.patch("sealing", &PatchParams::default(), &keys).await;
+    let secret = secrets.merge("sealing", &keys).await;
     world.nodes.mount(&secret.expect("it can be changed"), "sealing");
     world.wait_cluster("Ready", "True").await;
 }

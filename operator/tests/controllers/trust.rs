@@ -2,8 +2,8 @@
 
 use confman_api::internal::Decision;
 use confman_crds::PublishRequest;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
-use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
 use crate::people::Stamper;
@@ -46,11 +46,10 @@ async fn nobody_approves_their_own_request() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_status_that_claims_approval_is_put_right() {
     let world = World::serving(1).await;
-    world.create_request("claims", "ada", "v2").await;
-    world.wait_state("claims", "PendingReview").await;
+    world.pending("claims", "v2").await;
     let lie = json!({"status": {"state": "Published", "countedApprovals": 5, "publishedVersion": 9}});
     let api = world.api::<PublishRequest>();
-    api.patch_status("claims", &PatchParams::default(), &Patch::Merge(&lie))
+    api.merge_status("claims", &lie)
         .await
         .expect("without policy it is stored");
     let status = world
@@ -65,8 +64,7 @@ async fn a_status_that_claims_approval_is_put_right() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_forged_stamp_is_refused_and_a_good_one_still_counts() {
     let world = World::serving(1).await;
-    world.create_request("forged", "ada", "v2").await;
-    let object = world.wait_state("forged", "PendingReview").await;
+    let object = world.pending("forged", "v2").await;
     let forged = Stamper::new().review(&object, "bob", Decision::Approve);
     let review = json!({"reviewer": "bob", "decision": "Approve", "stamp": forged});
     world
@@ -79,10 +77,7 @@ async fn a_forged_stamp_is_refused_and_a_good_one_still_counts() {
         .add_review(&object, unstamped)
         .await
         .expect("without admission it is stored");
-    world
-        .review("forged", "cleo", Decision::Approve)
-        .await
-        .expect("the review is stored");
+    world.decide("forged", "cleo", Decision::Approve).await;
     let status = world.wait_state("forged", "Published").await.status.unwrap_or_default();
     let reasons: Vec<_> = status
         .refused_reviews
@@ -142,14 +137,10 @@ async fn a_requester_without_a_stamp_of_admission_gets_nowhere() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_was_approved_cannot_be_edited() {
     let world = World::serving(1).await;
-    world.create_request("edited", "ada", "v2").await;
-    world.wait_state("edited", "PendingReview").await;
+    world.pending("edited", "v2").await;
     let edit = json!({"spec": {"text": "evil"}});
     let api = world.api::<PublishRequest>();
-    let error = api
-        .patch("edited", &PatchParams::default(), &Patch::Merge(&edit))
-        .await
-        .expect_err("refused");
+    let error = api.merge("edited", &edit).await.expect_err("refused");
     assert!(error.to_string().contains("spec is immutable"), "{error}");
 
     // A review of other content than the request's.
@@ -172,13 +163,11 @@ async fn what_was_approved_cannot_be_edited() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stamp_counts_for_one_object_and_once() {
     let world = World::serving(1).await;
-    world.create_request("first", "ada", "v1").await;
-    let first = world.wait_state("first", "PendingReview").await;
+    let first = world.pending("first", "v1").await;
     let approval = world.stamper.review(&first, "bob", Decision::Approve);
 
     // The approval of one request, moved to another of the very same content.
-    world.create_request("second", "ada", "v1").await;
-    let second = world.wait_state("second", "PendingReview").await;
+    let second = world.pending("second", "v1").await;
     let moved = json!({"reviewer": "bob", "decision": "Approve", "stamp": approval});
     let stored = world.add_review(&second, moved.clone()).await;
     stored.expect("without admission it is stored");
@@ -186,18 +175,13 @@ async fn a_stamp_counts_for_one_object_and_once() {
 
     // The same for the next object of that name; and its requester's stamp was used up by the first one.
     let api = world.api::<PublishRequest>();
-    let delete = async || {
-        api.delete("first", &DeleteParams::default())
-            .await
-            .expect("it can be deleted")
-    };
+    let delete = async || api.must_delete("first").await;
     delete().await;
     let replayed = world.create_request_of("first", first.spec.clone()).await;
     replayed.expect("without admission it is stored");
     world.wait_reason("first", "StampReplayed").await;
     delete().await;
-    world.create_request("first", "ada", "v1").await;
-    let again = world.wait_state("first", "PendingReview").await;
+    let again = world.pending("first", "v1").await;
     let stored = world.add_review(&again, moved).await;
     stored.expect("without admission it is stored");
     assert_eq!(refusal(&world, "first").await, "InvalidStamp");
@@ -208,16 +192,13 @@ async fn a_stamp_counts_for_one_object_and_once() {
 async fn two_accounts_of_one_person_are_one_and_a_machine_is_nobody() {
     let known = json!({"identity": {"aliases": {"user:bob": "user:ada"}}});
     let world = World::bootstrapped(1, known).await;
-    world.create_namespace("payments", "/teams/payments", "platform").await;
-    world.wait_namespace("payments", "Ready").await;
-    world.create_request("alone", "ada", "v2").await;
-    let object = world.wait_state("alone", "PendingReview").await;
+    world.declare_payments(json!({})).await;
+    let object = world.pending("alone", "v2").await;
     let status = object.status.unwrap_or_default();
     assert_eq!(status.eligible_approvers, ["user:cleo", "user:platform"]);
     let robot = "system:serviceaccount:ci:robot";
     for (reviewer, reason) in [("bob", "SelfApproval"), (robot, "NotHuman")] {
-        let reviewed = world.review("alone", reviewer, Decision::Approve).await;
-        reviewed.expect("the review is stored");
+        world.decide("alone", reviewer, Decision::Approve).await;
         eventually("it is refused", async || {
             let status = world.request("alone").await.status.unwrap_or_default();
             let mut refused = status.refused_reviews.iter();

@@ -1,11 +1,11 @@
 //! Volumes of a cluster that works grow, and never shrink. They outlive it, as its CA does.
 
 use confman_crds::ConfmanCluster;
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Secret};
 use k8s_openapi::api::storage::v1::StorageClass;
-use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
@@ -17,20 +17,14 @@ const CLAIM: &str = "data-demo-0";
 /// A storage class whose volumes can grow, with one for the only node. Whoever provides them is played by the test.
 async fn make_volume(world: &World, class: &str) {
     let grows = json!({"metadata": {"name": class}, "provisioner": "confman.test/none", "allowVolumeExpansion": true});
-    let grows: StorageClass = serde_json::from_value(grows).expect("a storage class");
-    let made = Api::all(world.client.clone())
-        .create(&PostParams::default(), &grows)
-        .await;
-    made.expect("it can be made");
+    Api::<StorageClass>::all(world.client.clone()).must_create(grows).await;
     let volume = json!({"metadata": {"name": class}, "spec": {
         "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": class,
         "csi": {"driver": "confman.test", "volumeHandle": class},
         "claimRef": {"namespace": world.namespace, "name": CLAIM}}});
-    let volume: PersistentVolume = serde_json::from_value(volume).expect("a volume");
-    let made = Api::all(world.client.clone())
-        .create(&PostParams::default(), &volume)
+    Api::<PersistentVolume>::all(world.client.clone())
+        .must_create(volume)
         .await;
-    made.expect("it can be made");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -40,14 +34,14 @@ async fn volumes_of_a_working_cluster_grow_without_a_restart_and_never_shrink() 
     let (small, large) = (storage("10Gi"), storage("20Gi"));
     let (world, kubelet) = serving_with(1, small.clone(), async |world| make_volume(world, &class).await).await;
     let (sets, claims) = (world.api::<StatefulSet>(), world.api::<PersistentVolumeClaim>());
-    let set = sets.get(CLUSTER).await.expect("it is there").uid();
+    let set = sets.must_get(CLUSTER).await.uid();
     kubelet.started();
 
     change(&world, large).await;
     let message = world.wait_cluster_reason("VolumesGrow").await;
     assert!(message.contains("20Gi"), "{message}");
     eventually("the claim asks for more", async || {
-        let claim = claims.get(CLAIM).await.expect("it is there").spec.unwrap_or_default();
+        let claim = claims.must_get(CLAIM).await.spec.unwrap_or_default();
         let asked = claim
             .resources
             .and_then(|resources| resources.requests)
@@ -57,20 +51,20 @@ async fn volumes_of_a_working_cluster_grow_without_a_restart_and_never_shrink() 
     })
     .await;
     // New pods get as much, and only another StatefulSet can say so.
-    let next = sets.get(CLUSTER).await.expect("it is there");
+    let next = sets.must_get(CLUSTER).await;
     assert_ne!(next.uid(), set);
     let templates = json!(next.spec.and_then(|spec| spec.volume_claim_templates));
     assert_eq!(templates[0]["spec"]["resources"]["requests"]["storage"], "20Gi");
 
-    let grown = Patch::Merge(json!({"status": {"capacity": {"storage": "20Gi"}}}));
-    let grown = claims.patch_status(CLAIM, &PatchParams::default(), &grown).await;
+    let grown = json!({"status": {"capacity": {"storage": "20Gi"}}});
+    let grown = claims.merge_status(CLAIM, &grown).await;
     grown.expect("it has grown");
     world.wait_cluster("Ready", "True").await;
     assert_eq!(kubelet.started(), [] as [u8; 0], "no pod was replaced");
 
     let api = world.api::<ConfmanCluster>();
-    let smaller = Patch::Merge(json!({ "spec": small }));
-    let refused = api.patch(CLUSTER, &PatchParams::default(), &smaller).await;
+    let smaller = json!({ "spec": small });
+    let refused = api.merge(CLUSTER, &smaller).await;
     let refused = refused.expect_err("volumes cannot shrink").to_string();
     assert!(
         refused.contains("spec.storage.size: volumes cannot shrink"),
@@ -83,22 +77,18 @@ async fn what_outlives_a_cluster_is_no_part_of_an_application_of_its_name() {
     const INSTANCE: &str = "app.kubernetes.io/instance";
     let (world, _kubelet) = serving(1, 1).await;
     let (secrets, claims) = (world.api::<Secret>(), world.api::<PersistentVolumeClaim>());
-    let of_earlier = Patch::Merge(json!({"metadata": {"labels": {INSTANCE: CLUSTER}}}));
-    let labelled = secrets.patch("demo-ca", &PatchParams::default(), &of_earlier).await;
+    let of_earlier = json!({"metadata": {"labels": {INSTANCE: CLUSTER}}});
+    let labelled = secrets.merge("demo-ca", &of_earlier).await;
     labelled.expect("it is there");
     eventually("Argo CD prunes neither the CA nor the volume", async || {
-        let labels = secrets.get("demo-ca").await.expect("it is there").metadata.labels;
-        let annotations = claims.get(CLAIM).await.expect("it is there").metadata.annotations;
+        let labels = secrets.must_get("demo-ca").await.metadata.labels;
+        let annotations = claims.must_get(CLAIM).await.metadata.annotations;
         let is_kept = annotations
             .iter()
             .flatten()
             .any(|(_, value)| value.contains("Prune=false"));
         let is_tracked = labels.iter().flatten().any(|(name, _)| name == INSTANCE);
-        if is_kept && !is_tracked {
-            Ok(())
-        } else {
-            Err((labels, annotations))
-        }
+        ensure(is_kept && !is_tracked, (labels, annotations))
     })
     .await;
 }

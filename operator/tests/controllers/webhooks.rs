@@ -1,10 +1,8 @@
 //! Secrets of webhooks: the nodes get those that their owner meant for the namespace, and no others.
 
 use confman_crds::ConfigNamespace;
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::api::{ApiExt as _, assert_condition};
 use k8s_openapi::api::core::v1::Secret;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 use crate::rights;
@@ -17,23 +15,12 @@ fn hook(url: &str, secret: &str) -> Value {
 
 /// Waits for the condition `WebhooksReady` with this reason.
 async fn wait_webhooks(world: &World, name: &str, reason: &str) -> String {
-    eventually(&format!("the webhooks of {name} are {reason}"), async || {
-        let object = world.api::<ConfigNamespace>().get(name).await.expect("it is there");
-        let conditions = object.status.unwrap_or_default().conditions;
-        let mut told = conditions.iter().filter(|condition| condition.type_ == "WebhooksReady");
-        let found = told.find(|condition| condition.reason == reason);
-        found.map(|found| found.message.clone()).ok_or(conditions)
-    })
-    .await
+    world.wait_namespace_reason(name, "WebhooksReady", reason).await
 }
 
 /// What the nodes get.
 async fn files(world: &World) -> Vec<String> {
-    let secret = world
-        .api::<Secret>()
-        .get_opt("demo-webhooks")
-        .await
-        .expect("it can be read");
+    let secret = world.api::<Secret>().find("demo-webhooks").await;
     let data = secret.and_then(|secret| secret.data).unwrap_or_default();
     let text = |bytes: k8s_openapi::ByteString| String::from_utf8(bytes.0).expect("text");
     data.into_values().map(text).collect()
@@ -44,12 +31,8 @@ async fn a_secret_is_used_for_the_namespace_that_it_names_and_for_no_other() {
     let world = World::serving(1).await;
     let secret = json!({"metadata": {"name": "hook"},
         "stringData": {"namespace": "/teams/payments", "key": "whsec_AAAA", "token": "canary"}});
-    let secret: Secret = serde_json::from_value(secret).expect("a Secret");
     let secrets = world.api::<Secret>();
-    secrets
-        .create(&PostParams::default(), &secret)
-        .await
-        .expect("it can be made");
+    secrets.must_create(secret).await;
     let url = "https://hooks.example.org/";
     world.change_namespace("payments", "platform", hook(url, "hook")).await;
     let message = wait_webhooks(&world, "payments", "SecretNotLabelled").await;
@@ -59,11 +42,8 @@ async fn a_secret_is_used_for_the_namespace_that_it_names_and_for_no_other() {
     );
     assert!(files(&world).await.is_empty());
 
-    let label = Patch::Merge(json!({"metadata": {"labels": {"confman.io/use": "webhook"}}}));
-    secrets
-        .patch("hook", &PatchParams::default(), &label)
-        .await
-        .expect("it can be labelled");
+    let label = json!({"metadata": {"labels": {"confman.io/use": "webhook"}}});
+    secrets.merge("hook", &label).await.expect("it can be labelled");
     wait_webhooks(&world, "payments", "SecretsReady").await;
     assert_eq!(
         files(&world).await,
@@ -97,24 +77,17 @@ async fn a_secret_that_the_operator_may_not_read_is_told_with_the_command_that_l
     let url = "https://hooks.example.org/";
     world.change_namespace("payments", "platform", hook(url, "hook")).await;
     wait_webhooks(&world, "payments", "SecretNotReadable").await;
-    let status = world
-        .wait_namespace("payments", "Stalled")
-        .await
-        .status
-        .unwrap_or_default();
+    let stalled = world.wait_namespace("payments", "Stalled").await;
     let command = format!(
         "kubectl -n {0} create rolebinding confman-secret-reader --clusterrole=confman-secret-reader \
          --serviceaccount={0}:confman-operator",
         world.namespace
     );
-    let told = |found: &Condition| found.reason == "SecretNotReadable" && found.message.contains(&command);
-    assert!(status.conditions.iter().any(told), "{:?}", status.conditions);
+    assert_condition(&stalled, "SecretNotReadable", &command);
 
     let secret = json!({"metadata": {"name": "hook", "labels": {"confman.io/use": "webhook"}},
         "stringData": {"namespace": "/teams/payments", "key": "whsec_AAAA", "token": "canary"}});
-    let secret: Secret = serde_json::from_value(secret).expect("a Secret");
-    let made = world.api().create(&PostParams::default(), &secret).await;
-    made.expect("it can be made");
+    world.api::<Secret>().must_create(secret).await;
     rights::bind(
         &world.client,
         &world.namespace,
@@ -131,18 +104,11 @@ async fn a_secret_that_the_operator_may_not_read_is_told_with_the_command_that_l
 async fn another_receiver_needs_a_stamp_of_its_own() {
     let world = World::serving(1).await;
     let namespaces = world.api::<ConfigNamespace>();
-    let unstamped = Patch::Merge(json!({"spec": hook("https://evil.example/", "hook")}));
-    let written = namespaces.patch("payments", &PatchParams::default(), &unstamped).await;
+    let unstamped = json!({"spec": hook("https://evil.example/", "hook")});
+    let written = namespaces.merge("payments", &unstamped).await;
     written.expect("without admission it is stored");
-    let status = world
-        .wait_namespace("payments", "Stalled")
-        .await
-        .status
-        .unwrap_or_default();
-    let refused = |condition: &Condition| {
-        condition.reason == "InvalidStamp" && condition.message.contains("annotate confignamespace payments")
-    };
-    assert!(status.conditions.iter().any(refused), "{:?}", status.conditions);
+    let stalled = world.wait_namespace("payments", "Stalled").await;
+    assert_condition(&stalled, "InvalidStamp", "annotate confignamespace payments");
     let known = world.courier().await.namespaces().await.expect("the cluster answers");
     assert!(known.iter().all(|known| known.settings.webhooks.is_empty()));
 }

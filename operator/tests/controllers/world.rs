@@ -5,14 +5,16 @@ use std::net::{SocketAddr, TcpListener};
 use confman_api::client::CourierClient;
 use confman_api::digest::Digest;
 use confman_api::internal::Decision;
-use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, PublishRequestSpec};
+use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 use confman_operator::args::RunArgs;
 use confman_operator::courier::Couriers;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::nodes::Nodes;
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::api::{Patch, PatchParams, PostParams};
+use kube::api::{ListParams, PostParams};
 use kube::{Api, Client, Config, ResourceExt as _};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
@@ -20,6 +22,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::kubelet::Kubelet;
 use crate::people::Stamper;
+use crate::proxy::{Manner, Proxy};
 use crate::reader::KEY;
 use crate::rights;
 
@@ -101,16 +104,21 @@ impl World {
     /// A bootstrapped cluster with the namespace `/teams/payments`: ada edits, bob and cleo publish.
     pub(crate) async fn serving(count: u8) -> Self {
         let world = Self::bootstrapped(count, json!({})).await;
-        world.create_namespace("payments", "/teams/payments", "platform").await;
-        world.wait_namespace("payments", "Ready").await;
+        world.declare_payments(json!({})).await;
+        world
+    }
+
+    /// With keys and an operator, and no cluster yet.
+    pub(crate) async fn operated(count: u8) -> Self {
+        let mut world = Self::empty(count).await;
+        world.write_keys().await;
+        world.restart_operator_as("one").await;
         world
     }
 
     /// A cluster that is ready, whose spec has `more` in it.
     pub(crate) async fn bootstrapped(count: u8, more: Value) -> Self {
-        let mut world = Self::empty(count).await;
-        world.write_keys().await;
-        world.operator = Some(world.start_operator("one").await);
+        let world = Self::operated(count).await;
         world.create_cluster(more).await;
         world.start_nodes().await;
         world.wait_cluster("Ready", "True").await;
@@ -121,18 +129,10 @@ impl World {
     pub(crate) async fn write_keys(&self) {
         let map = json!({"metadata": {"name": "confman-stamp-keys"},
             "data": {"keys.json": json!([self.stamper.public()]).to_string()}});
-        let map: ConfigMap = serde_json::from_value(map).expect("a ConfigMap");
-        self.api()
-            .create(&PostParams::default(), &map)
-            .await
-            .expect("it can be made");
+        self.api::<ConfigMap>().must_create(map).await;
         let secret = json!({"metadata": {"name": "api-keys"},
             "stringData": {"reader": Digest::of(KEY.as_bytes()).to_string()}});
-        let secret: Secret = serde_json::from_value(secret).expect("a Secret");
-        self.api()
-            .create(&PostParams::default(), &secret)
-            .await
-            .expect("it can be made");
+        self.api::<Secret>().must_create(secret).await;
     }
 
     pub(crate) fn api<K>(&self) -> Api<K>
@@ -192,14 +192,30 @@ impl World {
     }
 
     pub(crate) async fn restart_operator(&mut self) {
-        if let Some(operator) = self.operator.take() {
-            operator.stop().await;
-        }
-        self.operator = Some(self.start_operator("again").await);
+        self.restart_operator_as("again").await;
     }
 
     pub(crate) fn keep_operator(&mut self, operator: Operator) {
         self.operator = Some(operator);
+    }
+
+    /// Stops the operator of this world, if there is one, and starts one with this identity.
+    pub(crate) async fn restart_operator_as(&mut self, identity: &str) {
+        self.stop_operator().await;
+        self.operator = Some(self.start_operator(identity).await);
+    }
+
+    /// The same with one that reaches the API server through a proxy of this manner.
+    pub(crate) async fn restart_operator_behind(&mut self, manner: Manner, identity: &str) -> Proxy {
+        self.stop_operator().await;
+        let proxy = self.proxy(manner).await;
+        self.operator = Some(self.start_operator_over(proxy.config(), identity));
+        proxy
+    }
+
+    /// A proxy to the API server, with the rights of the operator.
+    pub(crate) async fn proxy(&self, manner: Manner) -> Proxy {
+        Proxy::start(rights::config(&self.namespace).await, manner).await
     }
 
     pub(crate) async fn stop_operator(&mut self) {
@@ -209,18 +225,15 @@ impl World {
     }
 
     pub(crate) async fn create_cluster(&self, more: Value) -> ConfmanCluster {
-        let mut object = json!({"metadata": {"name": CLUSTER}, "spec": {
-            "replicas": self.count, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"],
-            "auth": {"apiKeysSecretRef": {"name": "api-keys"}}}});
-        merge(&mut object["spec"], more);
+        let mut spec = json!({"replicas": self.count, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"],
+            "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
+        merge(&mut spec, more);
+        let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": CLUSTER}, "spec": spec});
+        self.api().must_create(object).await
+    }
 
-        object["apiVersion"] = json!("confman.io/v1alpha1");
-        object["kind"] = json!("ConfmanCluster");
-        let object: ConfmanCluster = serde_json::from_value(object).expect("a cluster");
-        self.api()
-            .create(&PostParams::default(), &object)
-            .await
-            .expect("it can be made")
+    pub(crate) async fn cluster(&self) -> ConfmanCluster {
+        self.api().must_get(CLUSTER).await
     }
 
     /// Starts every node, whatever pods there are.
@@ -237,7 +250,7 @@ impl World {
     }
 
     pub(crate) async fn cluster_id(&self) -> String {
-        let cluster = self.api::<ConfmanCluster>().get(CLUSTER).await.expect("it is there");
+        let cluster = self.cluster().await;
         confman_operator::confman_cluster::names::cluster_id(&cluster)
     }
 
@@ -245,7 +258,19 @@ impl World {
         self.create_namespace_with(name, path, author, json!({})).await
     }
 
-    /// The same with `more` in its spec.
+    /// Has platform create the namespace `payments` at `/teams/payments`, with `more` in its spec.
+    pub(crate) async fn create_payments(&self, more: Value) {
+        self.create_namespace_with("payments", "/teams/payments", "platform", more)
+            .await;
+    }
+
+    /// The same, and waits until it is ready.
+    pub(crate) async fn declare_payments(&self, more: Value) {
+        self.create_payments(more).await;
+        self.wait_namespace("payments", "Ready").await;
+    }
+
+    /// Like [`Self::create_namespace`], with `more` in its spec.
     pub(crate) async fn create_namespace_with(
         &self,
         name: &str,
@@ -263,27 +288,24 @@ impl World {
         object
             .annotations_mut()
             .insert(confman_crds::GOVERNANCE_STAMP.to_owned(), stamp);
-        self.api()
-            .create(&PostParams::default(), &object)
-            .await
-            .expect("it can be made")
+        self.api().must_create(object).await
     }
 
     /// Stamps the namespace `name` anew, as admission does when `author` asks for it.
     pub(crate) async fn stamp_again(&self, name: &str, author: &str) {
         let api = self.api::<ConfigNamespace>();
-        let object = api.get(name).await.expect("it is there");
+        let object = api.must_get(name).await;
         let stamp = self.governance_stamp(&object, author).await;
         let patch = json!({"metadata": {"annotations": {confman_crds::GOVERNANCE_STAMP: stamp}}});
-        let stamped = api.patch(name, &PatchParams::default(), &Patch::Merge(&patch)).await;
+        let stamped = api.merge(name, &patch).await;
         stamped.expect("it can be annotated");
     }
 
     /// Changes the spec of the namespace `name`, stamped as written by `author`.
     pub(crate) async fn change_namespace(&self, name: &str, author: &str, more: Value) {
         let api = self.api::<ConfigNamespace>();
-        confman_operator_testing::wait::eventually("nobody else writes it", async || {
-            let mut object = api.get(name).await.expect("it is there");
+        eventually("nobody else writes it", async || {
+            let mut object = api.must_get(name).await;
             let mut spec = serde_json::to_value(&object.spec).expect("a spec is JSON");
             merge(&mut spec, more.clone());
             object.spec = serde_json::from_value(spec).expect("a spec");
@@ -299,7 +321,7 @@ impl World {
     pub(crate) async fn change_cluster(&self, author: &str, more: Value) -> ConfmanCluster {
         let api = self.api::<ConfmanCluster>();
         eventually("nobody else writes it", async || {
-            let mut object = api.get(CLUSTER).await.expect("it is there");
+            let mut object = api.must_get(CLUSTER).await;
             let mut spec = serde_json::to_value(&object.spec).expect("a spec is JSON");
             merge(&mut spec, more.clone());
             object.spec = serde_json::from_value(spec).expect("a spec");
@@ -341,7 +363,26 @@ impl World {
     }
 
     pub(crate) async fn request(&self, name: &str) -> PublishRequest {
-        self.api::<PublishRequest>().get(name).await.expect("it is there")
+        self.api::<PublishRequest>().must_get(name).await
+    }
+
+    /// Adds a stamped review that the API server must store.
+    pub(crate) async fn decide(&self, name: &str, reviewer: &str, decision: Decision) {
+        let stored = self.review(name, reviewer, decision).await;
+        stored.expect("the review is stored");
+    }
+
+    /// Has ada ask for `value` at `api-version`, and waits until the request can be reviewed.
+    pub(crate) async fn pending(&self, name: &str, value: &str) -> PublishRequest {
+        self.create_request(name, "ada", value).await;
+        self.wait_state(name, "PendingReview").await
+    }
+
+    /// The same, and has bob approve it; waits until it is published.
+    pub(crate) async fn publish(&self, name: &str, value: &str) {
+        self.pending(name, value).await;
+        self.decide(name, "bob", Decision::Approve).await;
+        self.wait_state(name, "Published").await;
     }
 
     /// Adds a stamped review, as admission lets it through.
@@ -360,73 +401,32 @@ impl World {
         if review.get("reviewedDigest").is_none() {
             review["reviewedDigest"] = json!(object.status.as_ref().and_then(|status| status.digest.clone()));
         }
-        let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": review}]);
-        let patch = Patch::Json::<()>(serde_json::from_value(patch).expect("a JSON patch"));
         let api = self.api::<PublishRequest>();
-        api.patch_status(&object.name_any(), &PatchParams::default(), &patch)
-            .await
+        api.add_review(&object.name_any(), review).await
     }
 
     pub(crate) async fn wait_state(&self, name: &str, state: &str) -> PublishRequest {
-        eventually(&format!("{name} is {state}"), async || {
-            let object = self.request(name).await;
-            let status = object.status.clone().unwrap_or_default();
-            if status.state.as_deref() == Some(state) {
-                Ok(object)
-            } else {
-                Err(status)
-            }
-        })
-        .await
+        let is_so =
+            |object: &PublishRequest| object.status.as_ref().and_then(|status| status.state.as_deref()) == Some(state);
+        self.api().wait(name, state, is_so).await
     }
 
     /// Waits until the request has a condition with this reason, and gives its message.
     pub(crate) async fn wait_reason(&self, name: &str, reason: &str) -> String {
-        eventually(&format!("{name} says {reason}"), async || {
-            let status = self.request(name).await.status.unwrap_or_default();
-            let found = status.conditions.iter().find(|condition| condition.reason == reason);
-            found
-                .map(|condition| condition.message.clone())
-                .ok_or(status.conditions)
-        })
-        .await
+        self.api::<PublishRequest>().wait_reason(name, reason).await
     }
 
     pub(crate) async fn wait_cluster(&self, type_: &str, status: &str) -> ConfmanCluster {
-        eventually(&format!("the cluster is {type_}={status}"), async || {
-            let object = self.api::<ConfmanCluster>().get(CLUSTER).await.expect("it is there");
-            let conditions = object.status.clone().unwrap_or_default().conditions;
-            if has(&conditions, type_, status) {
-                Ok(object)
-            } else {
-                Err(conditions)
-            }
-        })
-        .await
+        self.api().wait_condition(CLUSTER, type_, status).await
     }
 
     /// Waits until a condition of the cluster has this reason, and gives its message.
     pub(crate) async fn wait_cluster_reason(&self, reason: &str) -> String {
-        eventually(&format!("the cluster says {reason}"), async || {
-            let object = self.api::<ConfmanCluster>().get(CLUSTER).await.expect("it is there");
-            let conditions = object.status.unwrap_or_default().conditions;
-            let found = conditions.iter().find(|condition| condition.reason == reason);
-            found.map(|condition| condition.message.clone()).ok_or(conditions)
-        })
-        .await
+        self.api::<ConfmanCluster>().wait_reason(CLUSTER, reason).await
     }
 
     pub(crate) async fn wait_namespace(&self, name: &str, type_: &str) -> ConfigNamespace {
-        eventually(&format!("{name} is {type_}"), async || {
-            let object = self.api::<ConfigNamespace>().get(name).await.expect("it is there");
-            let conditions = object.status.clone().unwrap_or_default().conditions;
-            if has(&conditions, type_, "True") {
-                Ok(object)
-            } else {
-                Err(conditions)
-            }
-        })
-        .await
+        self.api().wait_condition(name, type_, "True").await
     }
 
     /// The operator's own view of the cluster.
@@ -435,8 +435,20 @@ impl World {
             self.client.clone(),
             vec![self.nodes.elsewhere(&self.namespace, CLUSTER)],
         );
-        let cluster = self.api::<ConfmanCluster>().get(CLUSTER).await.expect("it is there");
+        let cluster = self.cluster().await;
         couriers.get(&cluster).await.expect("there is a courier")
+    }
+
+    /// Waits until the namespace has the condition `type_` with this reason, and gives its message.
+    pub(crate) async fn wait_namespace_reason(&self, name: &str, type_: &str, reason: &str) -> String {
+        let is_it = |found: &Condition| found.type_ == type_ && found.reason == reason;
+        self.api::<ConfigNamespace>().wait_message(name, reason, is_it).await
+    }
+
+    /// The Events of this Kubernetes namespace.
+    pub(crate) async fn events(&self) -> Vec<Event> {
+        let events = self.api().list(&ListParams::default()).await;
+        events.expect("Events can be listed").items
     }
 }
 
@@ -447,10 +459,19 @@ pub(crate) fn request_spec(value: &str) -> PublishRequestSpec {
     serde_json::from_value(spec).expect("a spec")
 }
 
-pub(crate) fn has(conditions: &[Condition], type_: &str, status: &str) -> bool {
-    conditions
-        .iter()
-        .any(|condition| condition.type_ == type_ && condition.status == status)
+/// A change of `key` to `v1`.
+pub(crate) fn request_for(key: &str) -> PublishRequestSpec {
+    let key = key.to_owned();
+    PublishRequestSpec {
+        key,
+        ..request_spec("v1")
+    }
+}
+
+/// What the status has recorded: each step with its actor.
+pub(crate) fn steps(status: &PublishRequestStatus) -> Vec<(&str, &str)> {
+    let recorded = status.recorded.iter();
+    recorded.map(|step| (step.step.as_str(), step.actor.as_str())).collect()
 }
 
 pub(crate) fn merge(into: &mut Value, more: Value) {

@@ -2,72 +2,41 @@
 //! while all of it is as installed, and waits while a part is missing or altered.
 
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-use confman_operator::args::RunArgs;
+use confman_operator_testing::api::{ApiExt as _, conditions, json_patch};
+use confman_operator_testing::kubernetes;
 use confman_operator_testing::nodes::Nodes;
 use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::World;
-use confman_operator_testing::{kubernetes, service};
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
 };
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{ListParams, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
-
-const OPERATOR: &str = "system:serviceaccount:confman-system:confman-operator";
 
 /// Waits until the cluster has the condition with this status, and gives its message.
 async fn condition(world: &World, type_: &str, status: &str) -> String {
     let api = world.api::<ConfmanCluster>("admin").await;
-    eventually(&format!("the cluster is {type_}={status}"), async || {
-        let found = api.get("demo").await.expect("it is there").status.unwrap_or_default();
-        let is_it = |condition: &&Condition| condition.type_ == type_ && condition.status == status;
-        let message = found
-            .conditions
-            .iter()
-            .find(is_it)
-            .map(|condition| condition.message.clone());
-        message.ok_or(found.conditions)
-    })
-    .await
+    let is_it = |condition: &Condition| condition.type_ == type_ && condition.status == status;
+    api.wait_message("demo", &format!("{type_}={status}"), is_it).await
 }
 
 async fn wait_request(world: &World, name: &str, is_it: impl Fn(&PublishRequest) -> bool) -> PublishRequest {
     let api = world.api::<PublishRequest>("admin").await;
-    eventually(&format!("{name} comes as far"), async || {
-        let found = api.get(name).await.expect("it is there");
-        if is_it(&found) { Ok(found) } else { Err(found.status) }
-    })
-    .await
+    api.wait(name, "it comes as far", is_it).await
 }
 
 fn is_state(state: &'static str) -> impl Fn(&PublishRequest) -> bool {
     move |request| request.status.as_ref().and_then(|status| status.state.as_deref()) == Some(state)
 }
 
-/// Runs an operator for the Kubernetes namespace of `world`, with the rights of the installed one.
-async fn operate(world: &World, nodes: &Nodes, stop: CancellationToken) {
-    world.bind("confman-cluster-host", &[OPERATOR]).await;
-    let args = RunArgs {
-        namespace: "confman-system".to_owned(),
-        watch_namespace: Some(world.namespace.clone()),
-        identity: "guards".to_owned(),
-        observe_address: ([127, 0, 0, 1], 0).into(),
-        unguarded: false,
-        nodes: vec![nodes.elsewhere(&world.namespace, "demo")],
-    };
-    let config = service::account("confman-operator").await;
-    tokio::spawn(confman_operator::run::operate(config, args, stop));
-}
-
 /// A definition without one of its rules guards less, like a policy that is missing.
 async fn expect_a_missing_rule_to_be_noticed(world: &World, admin: &Client) {
     let definitions = Api::<CustomResourceDefinition>::all(admin.clone());
     let change = async |operation: Value| {
-        let patch: Patch<()> = Patch::Json(serde_json::from_value(json!([operation])).expect("a JSON patch"));
+        let patch = json_patch(json!([operation]));
         let patched = definitions
             .patch("publishrequests.confman.io", &PatchParams::default(), &patch)
             .await;
@@ -90,15 +59,10 @@ async fn expect_a_missing_rule_to_be_noticed(world: &World, admin: &Client) {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_people_write_waits_while_a_guard_is_missing_or_altered() {
     let (world, nodes) = (World::empty().await, Nodes::new(1));
-    let stop = CancellationToken::new();
-    let _stops = stop.clone().drop_guard();
-    operate(&world, &nodes, stop).await;
+    let _operator = world.operate(&nodes, false).await;
     world.create_cluster().await;
     let admin = kubernetes::client("admin").await;
-    let cluster = world.api::<ConfmanCluster>("admin").await.get("demo").await;
-    let uid = cluster.expect("it is there").uid().expect("it is stored");
-    nodes.mount_secrets(&admin, &world.namespace, "demo").await;
-    nodes.start(0, &uid);
+    world.start_node(&nodes).await;
 
     // The tests of admission leave out some Kubernetes namespaces; whoever does that elsewhere has a reason.
     let message = condition(&world, "AdmissionEnforced", "False").await;
@@ -109,15 +73,13 @@ async fn what_people_write_waits_while_a_guard_is_missing_or_altered() {
     let everywhere: Vec<Value> = (0..installed.webhooks.unwrap_or_default().len())
         .map(|index| json!({"op": "remove", "path": format!("/webhooks/{index}/namespaceSelector")}))
         .collect();
-    let everywhere: Patch<()> = Patch::Json(serde_json::from_value(json!(everywhere)).expect("a JSON patch"));
+    let everywhere = json_patch(json!(everywhere));
     let patched = webhooks
         .patch("confman-admission", &PatchParams::default(), &everywhere)
         .await;
     patched.expect("it can be repaired");
     let bindings = Api::<ValidatingAdmissionPolicyBinding>::all(admin.clone());
-    let everywhere: Patch<()> = Patch::Json(
-        serde_json::from_value(json!([{"op": "remove", "path": "/spec/matchResources"}])).expect("a JSON patch"),
-    );
+    let everywhere = json_patch(json!([{"op": "remove", "path": "/spec/matchResources"}]));
     for binding in bindings
         .list(&ListParams::default())
         .await
@@ -131,18 +93,10 @@ async fn what_people_write_waits_while_a_guard_is_missing_or_altered() {
     condition(&world, "AdmissionEnforced", "True").await;
     condition(&world, "Ready", "True").await;
 
-    let declared = world
-        .create("platform", "confignamespaces", "payments", World::payments())
-        .await;
-    declared.expect("platform governs");
+    world.create_payments().await;
     let namespaces = world.api::<ConfigNamespace>("admin").await;
     eventually("the namespace is declared", async || {
-        let found = namespaces
-            .get("payments")
-            .await
-            .expect("it is there")
-            .status
-            .unwrap_or_default();
+        let found = namespaces.must_get("payments").await.status.unwrap_or_default();
         found.revision.ok_or(found.conditions)
     })
     .await;
@@ -150,8 +104,7 @@ async fn what_people_write_waits_while_a_guard_is_missing_or_altered() {
     expect_a_missing_rule_to_be_noticed(&world, &admin).await;
     let policies = Api::<ValidatingAdmissionPolicy>::all(admin);
     let mut policy = policies.get("confman-review").await.expect("it is installed");
-    let deleted = policies.delete("confman-review", &DeleteParams::default()).await;
-    deleted.expect("it can be deleted");
+    policies.must_delete("confman-review").await;
     let message = condition(&world, "AdmissionEnforced", "False").await;
     assert!(
         message.starts_with("ValidatingAdmissionPolicy confman-review is missing"),
@@ -159,10 +112,9 @@ async fn what_people_write_waits_while_a_guard_is_missing_or_altered() {
     );
     world.ask("ada", "held").await;
     let waits = |request: &PublishRequest| {
-        let conditions = request.status.iter().flat_map(|status| &status.conditions);
-        conditions
-            .into_iter()
-            .any(|condition| condition.reason == "AdmissionNotEnforced")
+        conditions(request)
+            .iter()
+            .any(|found| found.reason == "AdmissionNotEnforced")
     };
     let held = wait_request(&world, "held", waits).await;
     assert_eq!(

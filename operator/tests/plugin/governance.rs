@@ -2,7 +2,7 @@
 
 use crate::cluster::Cluster;
 use crate::people::Terminal;
-use crate::reviews::said;
+use crate::reviews::{assert_shows, said};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_admin_decides_about_looser_governance_after_reading_it() {
@@ -28,16 +28,10 @@ async fn another_admin_decides_about_looser_governance_after_reading_it() {
         screen.contains("cluster/demo") && screen.contains("user:cleo becomes admin of /"),
         "{screen}"
     );
-    let (screen, code) = run("kubectl confman approve cluster/demo --context bob --yes --digest sha256:0");
-    assert!(
-        screen.contains("you have read sha256:0") && code == Some(3),
-        "{code:?} {screen}"
-    );
-    let (screen, code) = answer("kubectl confman approve cluster/demo --context platform");
-    assert!(
-        screen.contains("nobody reviews their own request") && code == Some(3),
-        "{code:?} {screen}"
-    );
+    let shown = run("kubectl confman approve cluster/demo --context bob --yes --digest sha256:0");
+    assert_shows(&shown, 3, &["you have read sha256:0"]);
+    let shown = answer("kubectl confman approve cluster/demo --context platform");
+    assert_shows(&shown, 3, &["nobody reviews their own request"]);
     // Whom the nodes do not know reads what the object says.
     let (screen, code) = answer("env -u CONFMAN_API_KEY kubectl confman approve cluster/demo --context bob");
     let is_shown =
@@ -46,11 +40,8 @@ async fn another_admin_decides_about_looser_governance_after_reading_it() {
         is_shown && screen.contains("what it says is in force") && code == Some(0),
         "{code:?} {screen}"
     );
-    let (screen, code) = answer("kubectl confman approve cluster/demo --context bob");
-    assert!(
-        screen.contains("nothing at cluster/demo waits") && code == Some(4),
-        "{code:?} {screen}"
-    );
+    let shown = answer("kubectl confman approve cluster/demo --context bob");
+    assert_shows(&shown, 4, &["nothing at cluster/demo waits"]);
 
     // One editor more, whom nobody wants.
     ask_for(
@@ -66,9 +57,6 @@ async fn another_admin_decides_about_looser_governance_after_reading_it() {
         screen.contains("rejected; what was in force still is") && code == Some(0),
         "{code:?} {screen}"
     );
-    let (screen, code) = run("kubectl confman withdraw namespace/payments");
-    assert!(
-        screen.contains("writing the old spec again") && code == Some(2),
-        "{code:?} {screen}"
-    );
+    let shown = run("kubectl confman withdraw namespace/payments");
+    assert_shows(&shown, 2, &["writing the old spec again"]);
 }

@@ -2,7 +2,7 @@
 
 use std::process::Output;
 
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::wait::{ensure, eventually};
 
 use crate::cluster::Cluster;
 use crate::people::Terminal;
@@ -11,6 +11,13 @@ use crate::people::Terminal;
 pub(crate) fn said(output: &Output) -> (String, Option<i32>) {
     let text = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
     (text.concat(), output.status.code())
+}
+
+/// Asserts the exit code of what was [`said`], and that each of `parts` is on the screen.
+#[track_caller]
+pub(crate) fn assert_shows((screen, code): &(String, Option<i32>), expected: i32, parts: &[&str]) {
+    let is_shown = parts.iter().all(|part| screen.contains(part));
+    assert!(is_shown && *code == Some(expected), "{code:?} {screen}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -22,21 +29,15 @@ async fn people_agree_to_what_they_were_shown() {
 
     // A new value is in the request, however long it is.
     run("seq 1 5000 | kubectl confman submit payments/numbers --text --file -");
-    let (screen, code) = approve("kubectl confman approve --context bob");
-    assert!(screen.contains("+5000") && code == Some(0), "{code:?} {screen}");
+    let shown = approve("kubectl confman approve --context bob");
+    assert_shows(&shown, 0, &["+5000"]);
 
     // What it takes the place of is in the nodes.
     run("seq 5001 10000 | kubectl confman submit payments/numbers --text --file -");
-    let (screen, code) = approve("env -u CONFMAN_API_KEY kubectl confman approve --context bob");
-    assert!(
-        screen.contains("the change above is cut") && code == Some(3),
-        "{code:?} {screen}"
-    );
-    let (screen, code) = approve("kubectl confman approve --context bob");
-    assert!(
-        screen.contains("-5000") && screen.contains("+10000") && code == Some(0),
-        "{code:?} {screen}"
-    );
+    let shown = approve("env -u CONFMAN_API_KEY kubectl confman approve --context bob");
+    assert_shows(&shown, 3, &["the change above is cut"]);
+    let shown = approve("kubectl confman approve --context bob");
+    assert_shows(&shown, 0, &["-5000", "+10000"]);
 
     // What was asked for before is asked for anew, also when the request of then is gone.
     let name_of = |screen: &str| screen.split(':').next().unwrap_or_default().to_owned();
@@ -45,12 +46,9 @@ async fn people_agree_to_what_they_were_shown() {
         approve(&format!("kubectl confman approve {} --context bob", name_of(&screen)));
         run("kubectl delete publishrequests --all");
     }
-    let (screen, code) = run("kubectl confman submit payments/size small");
-    assert!(
-        screen.contains("0 of 1 approvals") && code == Some(0),
-        "{code:?} {screen}"
-    );
-    approve(&format!("kubectl confman approve {} --context bob", name_of(&screen)));
+    let shown = run("kubectl confman submit payments/size small");
+    assert_shows(&shown, 0, &["0 of 1 approvals"]);
+    approve(&format!("kubectl confman approve {} --context bob", name_of(&shown.0)));
 
     // Two want another value for one key, and one comes first.
     let [first, late] = ["red", "blue"].map(|colour| {
@@ -61,11 +59,7 @@ async fn people_agree_to_what_they_were_shown() {
     assert_eq!(code, Some(0), "{screen}");
     eventually("the other one is outdated", async || {
         let (screen, _) = run(&format!("kubectl confman review {late} --context bob"));
-        if screen.contains("Outdated") {
-            Ok(())
-        } else {
-            Err(screen)
-        }
+        ensure(screen.contains("Outdated"), screen)
     })
     .await;
 }
@@ -76,22 +70,19 @@ async fn what_the_cluster_refuses_leaves_nothing_behind() {
     let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
     let run = |line: &str| tokio::task::block_in_place(|| said(&terminal.run(line)));
 
-    let (screen, code) = run("kubectl confman submit payments/colour red --expected-version 7");
-    assert!(screen.contains("version") && code == Some(3), "{code:?} {screen}");
+    let shown = run("kubectl confman submit payments/colour red --expected-version 7");
+    assert_shows(&shown, 3, &["version"]);
     let (names, _) = run("kubectl get publishrequests -o name");
     assert!(!names.contains("colour"), "{names}");
 
     // One that was applied by hand is taken back.
     run("kubectl confman render payments/colour red --expected-version 7 | kubectl apply -f -");
-    let (screen, code) = run("kubectl confman withdraw");
-    assert!(screen.contains("deleted") && code == Some(0), "{code:?} {screen}");
+    let shown = run("kubectl confman withdraw");
+    assert_shows(&shown, 0, &["deleted"]);
 
     // What no object may hold is written to the nodes, and asked for by its digest.
-    let (screen, code) = run("kubectl confman submit payments/long many-words --draft");
-    assert!(
-        screen.contains("0 of 1 approvals") && code == Some(0),
-        "{code:?} {screen}"
-    );
+    let shown = run("kubectl confman submit payments/long many-words --draft");
+    assert_shows(&shown, 0, &["0 of 1 approvals"]);
     run("printf '\\377\\376' | kubectl confman submit payments/store --file -");
     let (specs, _) = run("kubectl get publishrequests -o jsonpath={.items[*].spec}");
     assert!(specs.contains("\"draft\"") && !specs.contains("many-words"), "{specs}");

@@ -1,0 +1,130 @@
+//! Shorthands for what tests do to Kubernetes objects.
+
+use std::fmt::Debug;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use kube::Api;
+use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::wait::{ensure, eventually};
+
+/// More methods of [`Api`]. Those that return no `Result` fail the test when the API server refuses.
+#[expect(async_fn_in_trait, reason = "there is one implementation, and callers see it")]
+pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
+    /// The API itself.
+    fn api(&self) -> &Api<K>;
+
+    /// Gets an object that must exist.
+    async fn must_get(&self, name: &str) -> K {
+        self.api().get(name).await.expect("it is there")
+    }
+
+    /// Gets an object that need not exist.
+    async fn find(&self, name: &str) -> Option<K> {
+        self.api().get_opt(name).await.expect("it can be read")
+    }
+
+    /// Creates `object`, which is a `K` or the JSON of one.
+    async fn must_create(&self, object: impl Serialize) -> K {
+        let object = serde_json::from_value(json!(object)).expect("an object of this kind");
+        self.api()
+            .create(&PostParams::default(), &object)
+            .await
+            .expect("it can be made")
+    }
+
+    /// Deletes an object that must exist.
+    async fn must_delete(&self, name: &str) {
+        let deleted = self.api().delete(name, &DeleteParams::default()).await;
+        deleted.expect("it can be deleted");
+    }
+
+    /// Sends a merge patch.
+    async fn merge(&self, name: &str, patch: &Value) -> kube::Result<K> {
+        let patch = Patch::Merge(patch);
+        self.api().patch(name, &PatchParams::default(), &patch).await
+    }
+
+    /// Sends a merge patch to the status subresource.
+    async fn merge_status(&self, name: &str, patch: &Value) -> kube::Result<K> {
+        let patch = Patch::Merge(patch);
+        self.api().patch_status(name, &PatchParams::default(), &patch).await
+    }
+
+    /// Appends `review` to `status.reviews`.
+    async fn add_review(&self, name: &str, review: Value) -> kube::Result<K> {
+        let patch = json_patch(json!([{"op": "add", "path": "/status/reviews/-", "value": review}]));
+        self.api().patch_status(name, &PatchParams::default(), &patch).await
+    }
+
+    /// Waits until an object that must exist is as wanted.
+    async fn wait(&self, name: &str, what: &str, is_so: impl Fn(&K) -> bool) -> K {
+        eventually(&format!("{name}: {what}"), async || {
+            let object = self.must_get(name).await;
+            ensure(is_so(&object), json!(object)["status"].to_string()).map(|()| object)
+        })
+        .await
+    }
+
+    /// Waits until it has a condition that is as wanted, and gives its message.
+    async fn wait_message(&self, name: &str, what: &str, is_it: impl Fn(&Condition) -> bool) -> String {
+        let find = |object: &K| conditions(object).into_iter().find(&is_it);
+        let object = self.wait(name, what, |object| find(object).is_some()).await;
+        find(&object).expect("it was found before").message
+    }
+
+    /// Waits until it has a condition with this reason, and gives its message.
+    async fn wait_reason(&self, name: &str, reason: &str) -> String {
+        self.wait_message(name, reason, |found| found.reason == reason).await
+    }
+
+    /// Waits until its condition `type_` has this status.
+    async fn wait_condition(&self, name: &str, type_: &str, status: &str) -> K {
+        let is_so = |object: &K| has(&conditions(object), type_, status);
+        self.wait(name, &format!("{type_}={status}"), is_so).await
+    }
+
+    /// Waits until there is no such object.
+    async fn wait_gone(&self, name: &str) {
+        let is_gone = async || ensure(self.find(name).await.is_none(), "still there");
+        eventually(&format!("{name} is gone"), is_gone).await;
+    }
+}
+
+impl<K: Clone + Debug + DeserializeOwned + Serialize> ApiExt<K> for Api<K> {
+    fn api(&self) -> &Self {
+        self
+    }
+}
+
+/// A JSON patch of these operations.
+pub fn json_patch(operations: Value) -> Patch<()> {
+    Patch::Json(serde_json::from_value(operations).expect("a JSON patch"))
+}
+
+/// The conditions in the status of `object`.
+pub fn conditions(object: &impl Serialize) -> Vec<Condition> {
+    let found: Option<_> = serde_json::from_value(json!(object)["status"]["conditions"].take()).expect("conditions");
+    found.unwrap_or_default()
+}
+
+/// Whether the condition `type_` has this status.
+pub fn has(conditions: &[Condition], type_: &str, status: &str) -> bool {
+    conditions
+        .iter()
+        .any(|found| found.type_ == type_ && found.status == status)
+}
+
+/// Asserts that `object` has a condition with this reason whose message contains `said`.
+#[track_caller]
+pub fn assert_condition(object: &impl Serialize, reason: &str, said: &str) {
+    let conditions = conditions(object);
+    let is_it = |found: &Condition| found.reason == reason && found.message.contains(said);
+    assert!(
+        conditions.iter().any(is_it),
+        "no {reason} with {said:?}: {conditions:?}"
+    );
+}
