@@ -209,20 +209,27 @@ async fn plain_http_is_sent_to_loopback_in_dev_alone() {
 
 #[tokio::test]
 async fn an_allowed_network_is_connected_to() {
-    let receiver = Receiver::tls(Answer::status(200, "")).await;
-    // 10.0.0.1 is in nobody's network here, or does not answer: what matters is that it is tried.
+    // The test runs itself in an empty network namespace, so that the attempt cannot reach anybody's host.
+    const ISOLATED: &str = "CONFMAN_TEST_ISOLATED";
+    if std::env::var_os(ISOLATED).is_none() {
+        let mut command = std::process::Command::new("unshare");
+        command.args(["--map-root-user", "--net"]).env(ISOLATED, "1");
+        command.arg(std::env::current_exe().expect("the test has a path"));
+        let output = command.arg("an_allowed_network_is_connected_to").output();
+        let output = output.expect("unshare runs");
+        assert!(
+            String::from_utf8_lossy(&output.stdout).contains("1 passed"),
+            "{output:?}"
+        );
+        return;
+    }
     let rules = AddressRules {
         allowed: vec!["10.0.0.0/8".parse().expect("a network")],
         ..AddressRules::default()
     };
-    let sender = sender(at("10.0.0.1"), rules, &receiver.roots).within(Duration::from_secs(5));
-    let result = send(&sender, &url(&receiver)).await;
-    let tried = [
-        FailureCause::ConnectFailed,
-        FailureCause::TimedOut,
-        FailureCause::TlsFailed,
-    ];
-    assert!(tried.map(failed).contains(&result), "{result:?}");
+    let sender = sender(at("10.0.0.1"), rules, &RootCertStore::empty());
+    let url = WebhookUrl::parse(&format!("https://{NAME}/in")).expect("it is valid");
+    assert_eq!(send(&sender, &url).await, failed(FailureCause::ConnectFailed));
 }
 
 #[tokio::test]
