@@ -126,7 +126,9 @@ async fn the_next_sealing_key_is_taken_up_while_the_node_runs() {
     let next = "next:HxwdGhsYGRYXFBUSExAREA8ODQwLCgkIBwYFBAMCAQA=\n";
     std::fs::write(&file, format!("{next}{old}")).expect("the keys can be written");
     tree.cluster.wait_logged(0, "another key seals secrets").await;
-    let token = async |tree: &Tree| tree.get("/config/vault/token", "text/plain").await.text;
+    // After a kill, a stale read may precede the replay of the last write.
+    let path = "/config/vault/token?consistency=linearizable";
+    let token = async |tree: &Tree| tree.get(path, "text/plain").await.text;
     assert_eq!(token(&tree).await, "hunter2", "of the key before");
     tree.put("/vault/token", "\"hunter3\"").await;
     // Alone it opens what it has sealed.
