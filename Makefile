@@ -46,7 +46,7 @@ demo-down: ## Remove everything that `make demo` made
 	esac
 
 .PHONY: test
-test: ## Run every test: units, storage, nodes over sockets, operator against a real API server, the story on real pods
+test: ## Run every test: units, storage, nodes over sockets, operator against a real API server, the story on real pods (VERIFY=1 adds make verify)
 	@e2e/scripts/test
 
 .PHONY: test-long

@@ -126,7 +126,8 @@ async fn a_request_is_decided_once_wherever_the_operator_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_is_decided_once_wherever_the_operator_ends_in_its_talk_with_a_node() {
+#[ignore = "restarts the operator dozens of times: `make test-long`"]
+async fn long_a_request_is_decided_once_wherever_the_operator_ends_in_its_talk_with_a_node() {
     let world = careful().await;
     let proxy = world.proxy(Manner::Honest).await;
     let mut crashes = 0;
@@ -264,7 +265,8 @@ fn started(kubelet: &Kubelet) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn new_settings_restart_each_pod_once_however_often_the_operator_ends() {
+#[ignore = "restarts the operator dozens of times: `make test-long`"]
+async fn long_new_settings_restart_each_pod_once_however_often_the_operator_ends() {
     let (mut world, kubelet) = serving(3, 3).await;
     world.stop_operator().await;
     kubelet.started();
@@ -275,7 +277,8 @@ async fn new_settings_restart_each_pod_once_however_often_the_operator_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_grows_and_shrinks_however_often_the_operator_ends() {
+#[ignore = "restarts the operator dozens of times: `make test-long`"]
+async fn long_a_cluster_grows_and_shrinks_however_often_the_operator_ends() {
     let (mut world, kubelet) = serving(3, 1).await;
     world.stop_operator().await;
     kubelet.started();
