@@ -9,13 +9,14 @@ use std::time::{Duration, Instant};
 
 use confman_core::access::{Action, Role};
 use confman_core::digest::Digest;
-use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
-use confman_core::namespace::{ConfigNamespace, Governance, NamespaceSettings};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::{ConfigNamespace, Governance};
 use confman_core::principal::{Actor, Principal};
 use confman_core::value::ConfigValue;
 use confman_node::auth::access::{Namespaces, may};
 use confman_node::auth::known::Known;
 use confman_schema::{Held, Holding, NamespaceObject, SchemaCache};
+use confman_testing::builders::stored_namespace;
 use serde_json::{Map, Value, json};
 
 /// How often a batch is timed.
@@ -122,21 +123,11 @@ fn namespace(path: NamespacePath, viewer: Principal) -> ConfigNamespace {
     };
     let mut roles: BTreeMap<_, _> = Role::ALL.into_iter().map(|role| (role, people(role))).collect();
     roles.entry(Role::Viewer).or_default().insert(viewer);
-    ConfigNamespace {
-        path,
-        claim: None,
-        settings: NamespaceSettings::governed(Governance {
-            roles,
-            ..Governance::inherited()
-        }),
-        governance_stamp: None,
-        created_at: Timestamp::default(),
-        created_by: Principal::user("ada"),
-        updated_at: Timestamp::default(),
-        updated_by: Principal::user("ada"),
-        revision: 1,
-        governance_request: None,
-    }
+    let governance = Governance {
+        roles,
+        ..Governance::inherited()
+    };
+    stored_namespace(path, governance)
 }
 
 /// Times batches of `once` for [`report`].

@@ -52,33 +52,19 @@ pub fn lineage(namespaces: &Namespaces, path: &NamespacePath) -> Vec<Arc<ConfigN
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use confman_core::api_key::KeyScope;
-    use confman_core::ids::Timestamp;
-    use confman_core::namespace::{Governance, NamespaceSettings};
+    use confman_core::namespace::Governance;
     use confman_core::principal::{Actor, Principal};
+    use confman_testing::builders;
 
     use super::*;
 
     fn namespace(path: &str, inherit: bool, role: Role, subject: &str) -> ConfigNamespace {
-        let subject = Principal::parse(subject).expect("a valid subject");
-        ConfigNamespace {
-            path: NamespacePath::parse(path).expect("a valid path"),
-            claim: None,
-            settings: NamespaceSettings::governed(Governance {
-                inherit,
-                roles: BTreeMap::from([(role, BTreeSet::from([subject]))]),
-                ..Governance::inherited()
-            }),
-            governance_stamp: None,
-            created_at: Timestamp::default(),
-            created_by: Principal::user("ada"),
-            updated_at: Timestamp::default(),
-            updated_by: Principal::user("ada"),
-            revision: 1,
-            governance_request: None,
-        }
+        let governance = Governance {
+            inherit,
+            ..builders::governance(&[(role, &[subject])])
+        };
+        builders::stored_namespace(builders::path(path), governance)
     }
 
     fn namespaces(list: Vec<ConfigNamespace>) -> Namespaces {

@@ -197,4 +197,4 @@ impl ClientCertVerifier for OptionalCertificate {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -21,6 +21,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{Governance, NamespaceSettings, SchemaBinding, SchemaReference, Workflow};
 use confman_core::proposal::Precondition;
 use confman_core::publish_request::{Operation, RequestState};
+use confman_testing::builders::{key, path};
 use serde_json::value::RawValue;
 
 use crate::dev_mode::read_welcome;
@@ -61,14 +62,6 @@ impl Dev {
         self.process.stop("-INT").await;
         drop(self.folder);
     }
-}
-
-fn path(text: &str) -> NamespacePath {
-    NamespacePath::parse(text).expect("a path")
-}
-
-fn key(text: &str) -> ConfigKey {
-    ConfigKey::parse(text).expect("a key")
 }
 
 fn json(text: &str) -> Box<RawValue> {

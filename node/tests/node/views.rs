@@ -7,9 +7,10 @@ use confman_api::listing::Paging;
 use confman_api::publish_request::PublishRequestItem;
 use confman_api::reading::ViewRepresentation;
 use confman_core::access::Role;
-use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::ids::RequestId;
 use confman_core::principal::Principal;
 use confman_core::publish_request::{Decision, RequestState};
+use confman_testing::builders::{key, path};
 use reqwest::Method;
 
 use crate::cluster::{Cluster, Settings};
@@ -58,14 +59,6 @@ impl Tree {
         let url = format!("http://{}", self.cluster.http_address(0));
         typed_client(&[url], &self.cluster.stranger_key, Duration::from_secs(30))
     }
-}
-
-fn path(text: &str) -> NamespacePath {
-    NamespacePath::parse(text).expect("a valid path")
-}
-
-fn key(text: &str) -> ConfigKey {
-    ConfigKey::parse(text).expect("a valid key")
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,18 +5,20 @@ use confman_core::audit::AuditAction;
 use confman_core::cluster::StampKey;
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
+use confman_core::entry::Version;
 use confman_core::identity::Identity;
-use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, RequestId, Timestamp};
-use confman_core::namespace::{Claim, Governance, NamespaceSettings, Workflow};
+use confman_core::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
+use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceSettings, Workflow};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{
-    AuthenticatedReview, Command, InitialiseCluster, Precondition, PutEntry, Review, ReviewRequest, WithdrawCause,
-    WithdrawRequest,
+    AuthenticatedReview, Command, DeclareNamespace, InitialiseCluster, Precondition, Proposal, PutEntry, PutNamespace,
+    RegisterStampKey, Review, ReviewRequest, WithdrawCause, WithdrawRequest,
 };
 use confman_core::publish_request::{Decision, Operation, RequestSpec};
-use confman_core::stamp::{ReviewStatement, Signed, StampedUser, Statement};
+use confman_core::stamp::{GovernanceStatement, ReviewStatement, Signed, StampKeyStatement, StampedUser, Statement};
 use confman_core::value::ConfigValue;
+use confman_core::webhook::{SecretSource, TargetName, WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl};
 use ed25519_dalek::SigningKey;
 
 /// Kubernetes namespace of the cluster.
@@ -118,6 +120,40 @@ pub fn settings(governance: Governance) -> NamespaceSettings {
     NamespaceSettings::governed(governance)
 }
 
+/// A namespace as it is stored, without an object that claims it.
+pub fn stored_namespace(path: NamespacePath, governance: Governance) -> ConfigNamespace {
+    ConfigNamespace {
+        path,
+        claim: None,
+        settings: settings(governance),
+        governance_stamp: None,
+        created_at: Timestamp::default(),
+        created_by: Principal::user("ada"),
+        updated_at: Timestamp::default(),
+        updated_by: Principal::user("ada"),
+        revision: 1,
+        governance_request: None,
+    }
+}
+
+/// The first version of the key `name` of `/`, which bob wrote directly.
+pub fn version(name: &str, value: ConfigValue) -> Version {
+    Version {
+        namespace: NamespacePath::root(),
+        key: key(name),
+        number: 1,
+        digest: Some(value.digest()),
+        value: Some(value),
+        published_at: Timestamp::default(),
+        published_by: Principal::user("bob"),
+        request_id: None,
+        approvers: Vec::new(),
+        position: LogPosition { term: 1, index: 7 },
+        is_sensitive: false,
+        schema_revision: None,
+    }
+}
+
 /// A spec that puts `value` at `key` of the object `namespace_ref`.
 pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
     RequestSpec {
@@ -211,6 +247,56 @@ pub fn writing(name: &str, namespace: &str, at: &str, text: &str) -> Command {
         expected: Precondition::Any,
         verdict: None,
     })
+}
+
+/// `name` creates the namespace `at` over HTTP, or replaces its settings.
+pub fn making(name: &str, at: &str, settings: NamespaceSettings) -> Command {
+    Command::PutNamespace(PutNamespace {
+        actor: caller(name),
+        path: path(at),
+        settings,
+        expected_revision: None,
+    })
+}
+
+/// The object `object` declares the namespace `/<object>`, whatever `stamp` says.
+pub fn declaring(object: &str, stamp: Signed<GovernanceStatement>, settings: NamespaceSettings) -> DeclareNamespace {
+    DeclareNamespace {
+        claim: claim(object),
+        path: path(&format!("/{object}")),
+        governance: stamp,
+        settings,
+    }
+}
+
+/// Registers `key` in the cluster `c1`, signed by the key `signer`.
+pub fn registering(key: StampKey, signer: &str) -> Command {
+    let cluster_id = cluster_id("c1");
+    let key = sign(StampKeyStatement { cluster_id, key }, signer);
+    Command::RegisterStampKey(RegisterStampKey { key })
+}
+
+/// `command`, proposed at the time of the bootstrap.
+pub fn proposal(command: Command) -> Proposal {
+    Proposal {
+        proposed_at: seconds(0),
+        trace_id: None,
+        idempotency: None,
+        command,
+    }
+}
+
+/// A generic target for every event of its own namespace.
+pub fn webhook_target(name: &str) -> WebhookTarget {
+    WebhookTarget {
+        name: TargetName::parse(name).expect("a name"),
+        url: WebhookUrl::parse("https://hooks.example.org/in").expect("a url"),
+        format: WebhookFormat::Generic,
+        events: std::collections::BTreeSet::new(),
+        secret: SecretSource::parse("hook").expect("a secret"),
+        recursive: false,
+        headers: WebhookHeaders::default(),
+    }
 }
 
 pub fn claim(object: &str) -> Claim {

@@ -60,8 +60,7 @@ pub fn call(world: &World, act: &Act) -> Option<Command> {
             })
         }
         Act::Identify { who, which } => {
-            let cluster = world.state.cluster().expect("memory is always readable");
-            let mut identity = cluster.expect("a cluster").identity.clone();
+            let mut identity = world.cluster().identity.clone();
             let (login, person) = SECOND_LOGINS[*which];
             identity.aliases.insert(subject(login), subject(person));
             Command::SetIdentity(SetIdentity {

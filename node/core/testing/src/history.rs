@@ -7,18 +7,15 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{Governance, Workflow};
 use confman_core::outcome::Outcome;
 use confman_core::principal::Actor;
-use confman_core::proposal::{
-    Command, DeclareNamespace, DeleteDraft, Precondition, PutNamespace, RegisterStampKey, ReleaseNamespace,
-    SubmitRequest,
-};
+use confman_core::proposal::{Command, DeclareNamespace, DeleteDraft, Precondition, ReleaseNamespace, SubmitRequest};
 use confman_core::publish_request::{Decision, RequestState};
-use confman_core::stamp::{Signed, StampKeyStatement, Statement};
+use confman_core::stamp::{Signed, Statement};
 use confman_core::state::StateView as _;
 
 use crate::acts::{Act, History, KEYS, NAMESPACES, PEOPLE, SUBJECTS, Stamp};
 use crate::builders::{
-    KEY, caller, claim, cluster_id, governance, nonce, path, request_id, reviewing, reviewing_over_http, seconds,
-    settings, sign, signing_key, stamp_key, subject,
+    KEY, caller, claim, cluster_id, governance, making, nonce, path, registering, request_id, reviewing,
+    reviewing_over_http, seconds, settings, sign, signing_key, stamp_key, subject,
 };
 use crate::calls::{asking, call, seen};
 use crate::world::{World, changes_something};
@@ -81,12 +78,7 @@ impl Play {
             // What is below the floor is refused, and then the namespace is not there.
             let _: Result<_, _> = self.world.declare("root", at, object, governance);
         }
-        let web = Command::PutNamespace(PutNamespace {
-            actor: caller("root"),
-            path: path("/web"),
-            settings: settings(governance(roles)),
-            expected_revision: None,
-        });
+        let web = making("root", "/web", settings(governance(roles)));
         self.world.apply(web).expect("a namespace over HTTP");
     }
 
@@ -313,12 +305,7 @@ impl Play {
     /// A declaration by `who` of the governance in force, with one change. Beyond the last namespace is `/`.
     fn change(&self, who: usize, namespace: usize, change: impl FnOnce(&mut Governance)) -> Option<Command> {
         let (at, object) = NAMESPACES.get(namespace).copied().unwrap_or(("/", "root"));
-        let present = self
-            .world
-            .state
-            .namespace(&path(at))
-            .expect("memory is always readable")?;
-        let mut governance = present.settings.governance.clone();
+        let mut governance = self.world.namespace(at)?.settings.governance.clone();
         change(&mut governance);
         let statement = self.world.governance_statement(PEOPLE[who], at, object, &governance);
         Some(Command::DeclareNamespace(DeclareNamespace {
@@ -331,12 +318,8 @@ impl Play {
 
     fn rotate(&mut self) -> Command {
         let next = format!("k{}", self.world.log.len());
-        let statement = StampKeyStatement {
-            cluster_id: cluster_id("c1"),
-            key: stamp_key(&next, seconds(self.seconds + 3600)),
-        };
-        let key = sign(statement, &self.key);
+        let command = registering(stamp_key(&next, seconds(self.seconds + 3600)), &self.key);
         self.key = next;
-        Command::RegisterStampKey(RegisterStampKey { key })
+        command
     }
 }

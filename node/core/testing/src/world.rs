@@ -1,16 +1,21 @@
 //! A cluster in memory with an admission service that signs for anyone: what every test of the rules starts from.
 
+use std::sync::Arc;
+
 use confman_core::access::Role;
 use confman_core::apply::{Applied, apply};
 use confman_core::audit::{AuditAction, AuditHead};
+use confman_core::cluster::ClusterRecord;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::idempotency::Idempotency;
 use confman_core::ids::{LogPosition, NamespacePath, Timestamp};
 use confman_core::memory::MemoryState;
-use confman_core::namespace::{Governance, NamespaceSettings, Workflow, governance_digest};
+use confman_core::namespace::{ConfigNamespace, Governance, NamespaceSettings, Workflow, governance_digest};
 use confman_core::outcome::{Outcome, Rejection};
-use confman_core::proposal::{Command, DeclareNamespace, Proposal, SubmitRequest, WithdrawCause, WithdrawRequest};
+use confman_core::proposal::{
+    Command, DeclareNamespace, Proposal, ReleaseNamespace, SubmitRequest, WithdrawCause, WithdrawRequest,
+};
 use confman_core::publish_request::{Decision, PublishRequest, RequestSpec, spec_digest};
 use confman_core::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement};
 use confman_core::state::{Change, StateView as _};
@@ -72,9 +77,14 @@ impl World {
             (Role::Publisher, &["bob", "carol", "dan"]),
             (Role::Admin, &["ann"]),
         ];
+        world.add_namespace("/payments", governance(roles));
         world
-            .declare("root", "/payments", "payments", governance(roles))
-            .expect("a declaration");
+    }
+
+    /// The same, where ada has asked under `r1` for the value 1 at `rate`.
+    pub fn with_request(floor: Workflow) -> Self {
+        let mut world = Self::with_payments(floor);
+        world.submit("ada", "r1", "1").expect("a submission");
         world
     }
 
@@ -125,36 +135,26 @@ impl World {
     /// Events of the last entry.
     pub fn last_events(&self) -> Vec<AuditAction> {
         let changes = self.log.last().map(|entry| entry.applied.changes.iter());
-        let event = |change: &Change| match change {
-            Change::AppendAudit(event) => Some(event.action),
-            Change::PutCluster(_)
-            | Change::PutStampKey(_)
-            | Change::PutNonce { .. }
-            | Change::PutAppliedSpec { .. }
-            | Change::PutNamespace(_)
-            | Change::PutClaim { .. }
-            | Change::DeleteClaim { .. }
-            | Change::PutEntry(_)
-            | Change::PutVersion(_)
-            | Change::DeleteNamespace(_)
-            | Change::DeleteVersion { .. }
-            | Change::PutContentRevision { .. }
-            | Change::PutDraft(_)
-            | Change::DeleteDraft { .. }
-            | Change::PutSchema(_)
-            | Change::PutApiKey(_)
-            | Change::PutDelivery(_)
-            | Change::DeleteDelivery { .. }
-            | Change::PutTargetHealth(_)
-            | Change::PutIdempotency(_)
-            | Change::DeleteIdempotency { .. }
-            | Change::PutRequest(_) => None,
+        let event = |change: &Change| {
+            let Change::AppendAudit(event) = change else {
+                return None;
+            };
+            Some(event.action)
         };
         changes.into_iter().flatten().filter_map(event).collect()
     }
 
     pub fn head(&self) -> AuditHead {
         self.state.audit_head().expect("memory is always readable")
+    }
+
+    pub fn cluster(&self) -> Arc<ClusterRecord> {
+        let cluster = self.state.cluster().expect("memory is always readable");
+        cluster.expect("a cluster")
+    }
+
+    pub fn namespace(&self, at: &str) -> Option<Arc<ConfigNamespace>> {
+        self.state.namespace(&path(at)).expect("memory is always readable")
     }
 
     pub fn request(&self, id: &str) -> Option<PublishRequest> {
@@ -185,14 +185,13 @@ impl World {
         object: &str,
         governance: &Governance,
     ) -> GovernanceStatement {
-        let present = self.state.namespace(&path(at)).expect("memory is always readable");
         GovernanceStatement {
             cluster_id: cluster_id("c1"),
             kubernetes_namespace: KUBERNETES_NAMESPACE.to_owned(),
             name: object.to_owned(),
             path: path(at),
             governance_digest: governance_digest(&settings(governance.clone())),
-            previous: present.and_then(|present| present.governance_stamp),
+            previous: self.namespace(at).and_then(|present| present.governance_stamp),
             user: user(name),
             time: self.now,
         }
@@ -225,6 +224,23 @@ impl World {
     ) -> Result<Outcome, Rejection> {
         let command = self.declaration(name, at, object, governance);
         self.apply(Command::DeclareNamespace(command))
+    }
+
+    /// `root` declares `at` from the object that is named as its last segment, which must be accepted.
+    pub fn add_namespace(&mut self, at: &str, governance: Governance) {
+        let (_, object) = at.rsplit_once('/').expect("a path");
+        self.declare("root", at, object, governance).expect("a declaration");
+    }
+
+    pub fn apply_declaration(&mut self, command: &DeclareNamespace) -> Result<Outcome, Rejection> {
+        self.apply(Command::DeclareNamespace(command.clone()))
+    }
+
+    /// The object `object` gives up the namespace `/<object>`, which must be accepted.
+    pub fn release(&mut self, object: &str) {
+        let (path, claim) = (path(&format!("/{object}")), claim(object));
+        let command = Command::ReleaseNamespace(ReleaseNamespace { path, claim });
+        self.apply(command).expect("a release");
     }
 
     /// What the requester's stamp says about `spec` in the object `id`.
@@ -304,6 +320,12 @@ impl World {
     pub fn put(&mut self, name: &str, text: &str) -> Result<Outcome, Rejection> {
         self.apply(writing(name, "/payments", "rate", text))
     }
+}
+
+/// The namespaces that exist at `at` and above it, nearest first.
+pub fn lineage(state: &MemoryState, at: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
+    let stored = |place| state.namespace(&place).expect("memory is always readable");
+    at.self_and_ancestors().filter_map(stored).collect()
 }
 
 /// True if something that people govern has changed.

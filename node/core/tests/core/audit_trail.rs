@@ -6,10 +6,8 @@ use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
 use confman_core::namespace::{Governance, PublishMode, Workflow, governance_digest};
 use confman_core::principal::Principal;
-use confman_core::proposal::{Command, ReleaseNamespace};
 use confman_core::publish_request::Decision;
-use confman_core::state::StateView as _;
-use confman_testing::builders::{KEY, claim, governance, path, reviewing, seconds, settings, sign, verdict, workflow};
+use confman_testing::builders::{KEY, governance, reviewing, seconds, settings, sign, verdict, workflow};
 use confman_testing::world::World;
 
 /// A trail with every kind of event that a reviewed change can leave.
@@ -47,9 +45,9 @@ fn rechained(events: &[AuditEvent]) -> Vec<AuditEvent> {
     events.iter().map(link).collect()
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "callers hand over what was just made")]
-fn kind(result: Result<(), ChainError>) -> &'static str {
-    match result {
+/// What verifying `trail` against `head` finds.
+fn finding(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
+    match verify(trail, head) {
         Ok(()) => "whole",
         Err(ChainError::Altered { .. }) => "altered",
         Err(ChainError::Broken { .. }) => "broken",
@@ -87,11 +85,7 @@ fn governance_events_name_old_and_new_governance_and_what_gave_the_right() {
     let courier = || Principal::courier().to_string();
     let signed = || Some(KEY.to_owned());
     let mut world = World::new();
-    let root = world
-        .state
-        .namespace(&path("/"))
-        .expect("readable")
-        .expect("/ is there");
+    let root = world.namespace("/").expect("/ is there");
     let floor = governance_digest(&root.settings);
     assert_eq!(told(&world), (courier(), Vec::new(), None, (None, Some(floor))));
 
@@ -100,9 +94,7 @@ fn governance_events_name_old_and_new_governance_and_what_gave_the_right() {
         governance_digest(&settings(first.clone())),
         governance_digest(&settings(second.clone())),
     );
-    world
-        .declare("root", "/payments", "payments", first)
-        .expect("a declaration");
+    world.add_namespace("/payments", first);
     assert_eq!(
         told(&world),
         ("user:root".to_owned(), Vec::new(), signed(), (None, Some(old)))
@@ -117,11 +109,7 @@ fn governance_events_name_old_and_new_governance_and_what_gave_the_right() {
         ("user:ann".to_owned(), leads, signed(), (Some(old), Some(new)))
     );
 
-    let release = ReleaseNamespace {
-        path: path("/payments"),
-        claim: claim("payments"),
-    };
-    world.apply(Command::ReleaseNamespace(release)).expect("a release");
+    world.release("payments");
     assert_eq!(told(&world), (courier(), Vec::new(), None, (Some(new), Some(new))));
     assert_eq!(verify(world.state.audit(), &world.head()), Ok(()));
 }
@@ -134,25 +122,18 @@ fn nothing_of_a_namespace_that_goes_with_its_object_is_said_to_be_in_force() {
         ..governance(&[])
     };
     let before = governance_digest(&settings(own.clone()));
-    world
-        .declare("root", "/payments", "payments", own)
-        .expect("a declaration");
-    let release = ReleaseNamespace {
-        path: path("/payments"),
-        claim: claim("payments"),
-    };
-    world.apply(Command::ReleaseNamespace(release)).expect("a release");
+    world.add_namespace("/payments", own);
+    world.release("payments");
     assert_eq!(world.last_events(), [AuditAction::NamespaceDeleted]);
     assert_eq!(told(&world).3, (Some(before), None));
 }
 
 #[test]
 fn a_publication_by_hand_says_how_its_publisher_came_and_what_they_wrote() {
-    let mut world = World::with_payments(Workflow {
+    let mut world = World::with_request(Workflow {
         publish: Some(PublishMode::Manual),
         ..workflow(1)
     });
-    world.submit("ada", "r1", "1").expect("a submission");
     world.approve("bob", "r1").expect("an approval");
     let mut statement = world.review_statement("carol", "r1", Decision::Publish);
     statement.comment = Some("after the release".to_owned());
@@ -238,16 +219,16 @@ fn an_edited_event_shows() {
     for at in 0..trail.len() {
         let mut edited = trail.to_vec();
         edited[at].comment = Some("nothing to see here".to_owned());
-        assert_eq!(kind(verify(&edited, &world.head())), "altered", "event {at}");
+        assert_eq!(finding(&edited, &world.head()), "altered", "event {at}");
         edited[at] = forged(&edited[at], |_| {});
         let expected = if at + 1 == trail.len() { "truncated" } else { "broken" };
         assert_eq!(
-            kind(verify(&edited, &world.head())),
+            finding(&edited, &world.head()),
             expected,
             "event {at}, with a hash that holds"
         );
         assert_eq!(
-            kind(verify(&rechained(&edited), &world.head())),
+            finding(&rechained(&edited), &world.head()),
             "truncated",
             "event {at}, all chained anew"
         );
@@ -262,15 +243,15 @@ fn a_dropped_event_shows() {
         let mut shorter = trail.to_vec();
         shorter.remove(at);
         let expected = if at + 1 == trail.len() { "truncated" } else { "broken" };
-        assert_eq!(kind(verify(&shorter, &world.head())), expected, "event {at}");
+        assert_eq!(finding(&shorter, &world.head()), expected, "event {at}");
         assert_eq!(
-            kind(verify(&rechained(&shorter), &world.head())),
+            finding(&rechained(&shorter), &world.head()),
             "truncated",
             "event {at}, all chained anew"
         );
     }
-    assert_eq!(kind(verify(&[], &world.head())), "truncated");
-    assert_eq!(kind(verify(&[], &AuditHead::default())), "whole");
+    assert_eq!(finding(&[], &world.head()), "truncated");
+    assert_eq!(finding(&[], &AuditHead::default()), "whole");
 }
 
 #[test]
@@ -282,9 +263,9 @@ fn an_inserted_event_shows() {
         let before = at.checked_sub(1).map_or(Digest::ZERO, |before| trail[before].hash);
         let copied = forged(&trail[at.min(trail.len() - 1)], |event| event.previous_hash = before);
         longer.insert(at, copied);
-        assert_ne!(kind(verify(&longer, &world.head())), "whole", "before event {at}");
+        assert_ne!(finding(&longer, &world.head()), "whole", "before event {at}");
         assert_ne!(
-            kind(verify(&rechained(&longer), &world.head())),
+            finding(&rechained(&longer), &world.head()),
             "whole",
             "before event {at}, all chained anew"
         );
@@ -298,7 +279,7 @@ fn events_that_changed_places_show() {
     for at in 1..trail.len() {
         let mut swapped = trail.to_vec();
         swapped.swap(at - 1, at);
-        assert_eq!(kind(verify(&swapped, &world.head())), "broken", "event {at}");
+        assert_eq!(finding(&swapped, &world.head()), "broken", "event {at}");
         let anew = rechained(&swapped);
         let head = AuditHead {
             count: anew.len() as u64,
@@ -306,7 +287,7 @@ fn events_that_changed_places_show() {
             time: world.head().time,
         };
         assert_eq!(
-            kind(verify(&anew, &head)),
+            finding(&anew, &head),
             "out of order",
             "event {at}, all chained anew, head and all"
         );
@@ -318,7 +299,7 @@ fn a_trail_whose_head_says_another_number_shows() {
     let world = world();
     for count in [world.head().count - 1, world.head().count + 1] {
         let head = AuditHead { count, ..world.head() };
-        assert_eq!(kind(verify(world.state.audit(), &head)), "truncated");
+        assert_eq!(finding(world.state.audit(), &head), "truncated");
     }
 }
 
@@ -346,7 +327,7 @@ fn order_is_by_index_then_sequence_and_neither_term_nor_time_run_back() {
             hash: trail[last].hash,
             ..world.head()
         };
-        assert_eq!(kind(verify(&trail, &head)), "out of order", "{what}");
+        assert_eq!(finding(&trail, &head), "out of order", "{what}");
     }
 }
 

@@ -2,9 +2,9 @@
 
 use confman_core::access::Role;
 use confman_core::digest::Digest;
-use confman_core::proposal::{Command, DeclareNamespace, ReleaseNamespace};
+use confman_core::proposal::{Command, DeclareNamespace};
 use confman_core::state::Change;
-use confman_testing::builders::{KEY, claim, path, seconds, settings, sign, verdict, workflow};
+use confman_testing::builders::{KEY, claim, declaring, seconds, settings, sign, verdict, workflow};
 use confman_testing::world::World;
 
 use crate::governance::{payments, take, with};
@@ -13,16 +13,12 @@ use crate::governance::{payments, take, with};
 fn an_older_declaration_does_not_come_back() {
     let mut world = World::new();
     let first = world.declaration("root", "/payments", "payments", payments(Some(workflow(2))));
-    world
-        .apply(Command::DeclareNamespace(first.clone()))
-        .expect("a declaration");
+    world.apply_declaration(&first).expect("a declaration");
     world.now = seconds(10);
     let second = with(Some(workflow(2)), |new| take(new, Role::Editor, "eve"));
     let second = world.declaration("root", "/payments", "payments", second);
-    world
-        .apply(Command::DeclareNamespace(second.clone()))
-        .expect("a declaration");
-    let replayed = world.apply(Command::DeclareNamespace(first.clone()));
+    world.apply_declaration(&second).expect("a declaration");
+    let replayed = world.apply_declaration(&first);
     assert_eq!(verdict(&replayed), "StaleGovernanceStamp");
     let recreated = DeclareNamespace {
         claim: confman_core::namespace::Claim {
@@ -31,18 +27,14 @@ fn an_older_declaration_does_not_come_back() {
         },
         ..first
     };
-    let replayed = world.apply(Command::DeclareNamespace(recreated.clone()));
+    let replayed = world.apply_declaration(&recreated);
     assert_eq!(
         verdict(&replayed),
         "StaleGovernanceStamp",
         "in the name of a new object"
     );
-    let released = ReleaseNamespace {
-        path: path("/payments"),
-        claim: claim("payments"),
-    };
     world.now = seconds(20);
-    world.apply(Command::ReleaseNamespace(released)).expect("a release");
+    world.release("payments");
     let replayed = world.apply(Command::DeclareNamespace(recreated));
     assert_eq!(verdict(&replayed), "StaleGovernanceStamp", "after the object is gone");
     let applied = world.propose(Command::DeclareNamespace(second));
@@ -54,21 +46,14 @@ fn a_new_objects_first_stamp_is_later_than_the_settings_it_changes() {
     for (stamped, expected) in [(9, "StaleGovernanceStamp"), (10, "StaleGovernanceStamp"), (11, "ok")] {
         let mut world = World::new();
         world.now = seconds(10);
-        world
-            .declare("root", "/payments", "payments", payments(None))
-            .expect("a declaration");
+        world.add_namespace("/payments", payments(None));
         world.now = seconds(30);
         let tighter = payments(Some(workflow(2)));
         let mut statement = world.governance_statement("root", "/payments", "payments", &tighter);
         statement.previous = None;
         statement.time = seconds(stamped);
-        let mut command = DeclareNamespace {
-            claim: claim("payments"),
-            path: path("/payments"),
-            governance: sign(statement, KEY),
-            settings: settings(tighter),
-        };
-        let same_object = world.apply(Command::DeclareNamespace(command.clone()));
+        let mut command = declaring("payments", sign(statement, KEY), settings(tighter));
+        let same_object = world.apply_declaration(&command);
         assert_eq!(
             verdict(&same_object),
             "StaleGovernanceStamp",
@@ -87,12 +72,7 @@ fn a_stamp_that_follows_another_is_refused() {
     for previous in [None, Some(Digest::of(b"another"))] {
         let mut statement = world.governance_statement("root", "/payments", "payments", &tighter);
         statement.previous = previous;
-        let declared = world.apply(Command::DeclareNamespace(DeclareNamespace {
-            claim: claim("payments"),
-            path: path("/payments"),
-            governance: sign(statement, KEY),
-            settings: settings(tighter.clone()),
-        }));
+        let declared = world.apply_declaration(&declaring("payments", sign(statement, KEY), settings(tighter.clone())));
         assert_eq!(verdict(&declared), "StaleGovernanceStamp");
     }
 }
@@ -101,9 +81,7 @@ fn a_stamp_that_follows_another_is_refused() {
 fn a_description_changes_without_a_new_stamp_and_in_nobodys_name() {
     let mut world = World::new();
     let mut command = world.declaration("root", "/payments", "payments", payments(None));
-    world
-        .apply(Command::DeclareNamespace(command.clone()))
-        .expect("a declaration");
+    world.apply_declaration(&command).expect("a declaration");
     command.settings.description = Some("what we charge".to_owned());
     let applied = world.propose(Command::DeclareNamespace(command));
     assert_eq!(verdict(&applied.result), "ok");

@@ -10,7 +10,7 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeleteDraft, Review, ReviewRequest};
 use confman_core::publish_request::{GovernanceChange, Operation, PublishRequest, RequestState, Subject};
 use confman_core::state::StateView as _;
-use confman_testing::world::{Entry, World, changes_something};
+use confman_testing::world::{Entry, World, changes_something, lineage};
 
 use crate::invariants::sampled;
 use crate::judge::version_of;
@@ -182,10 +182,7 @@ impl Deeds {
     }
 
     fn is_manual(&self, namespace: &NamespacePath) -> bool {
-        let places = std::iter::once(namespace.clone()).chain(namespace.ancestors());
-        let lineage: Vec<_> = places
-            .filter_map(|place| self.state.namespace(&place).expect("memory is always readable"))
-            .collect();
+        let lineage = lineage(&self.state, namespace);
         effective_workflow(lineage.iter().map(AsRef::as_ref)).waits_for_publisher()
     }
 }

@@ -7,8 +7,7 @@ use std::sync::Arc;
 use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, seen};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, Governance, inherited};
-use confman_core::principal::Principal;
-use confman_testing::builders::{key, path, seconds, settings};
+use confman_testing::builders::{key, path, stored_namespace};
 use proptest::prelude::*;
 
 /// Version and finality of each live key of a namespace.
@@ -21,21 +20,11 @@ type Tree = BTreeMap<NamespacePath, (Arc<ConfigNamespace>, Keys)>;
 type Seen = BTreeMap<ConfigKey, (NamespacePath, u64)>;
 
 fn namespace(at: NamespacePath, inherit: bool) -> ConfigNamespace {
-    ConfigNamespace {
-        path: at,
-        claim: None,
-        settings: settings(Governance {
-            inherit,
-            ..Governance::inherited()
-        }),
-        governance_stamp: None,
-        created_at: seconds(0),
-        created_by: Principal::user("root"),
-        updated_at: seconds(0),
-        updated_by: Principal::user("root"),
-        revision: 1,
-        governance_request: None,
-    }
+    let governance = Governance {
+        inherit,
+        ..Governance::inherited()
+    };
+    stored_namespace(at, governance)
 }
 
 /// Paths of up to four segments out of two names, so that trees are deep and have gaps.

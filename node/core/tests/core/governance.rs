@@ -3,13 +3,11 @@
 use confman_core::access::Role;
 use confman_core::namespace::{Governance, Workflow, effective_workflow};
 use confman_core::outcome::Outcome;
-use confman_core::proposal::{Command, ReleaseNamespace};
 use confman_core::publish_request::Decision;
-use confman_core::state::StateView as _;
 use confman_testing::builders::{
-    KEY, UNREVIEWED, claim, governance, path, reviewing, sign, subject, verdict, workflow, writing,
+    KEY, UNREVIEWED, governance, path, reviewing, sign, subject, verdict, workflow, writing,
 };
-use confman_testing::world::World;
+use confman_testing::world::{World, lineage};
 
 /// Governance of `/payments` in [`World::with_payments`], with a workflow.
 pub(crate) fn payments(own: Option<Workflow>) -> Governance {
@@ -107,10 +105,7 @@ fn what_an_object_loosens_is_agreed_to_by_stamps_of_others() {
     other.object_uid = "orders-uid".to_owned();
     assert_eq!(verdict(&world.apply(reviewing(&id, sign(other, KEY)))), "InvalidStamp");
     assert_eq!(verdict(&world.approve("root", &id)), "ok");
-    let present = world
-        .state
-        .namespace(&path("/payments"))
-        .expect("memory is always readable");
+    let present = world.namespace("/payments");
     assert_eq!(present.expect("it exists").settings.governance, looser);
 }
 
@@ -146,10 +141,7 @@ fn tightening_applies_at_once() {
         let mut world = world();
         let declared = world.declare("ann", "/payments", "payments", tighter.clone());
         assert_eq!(verdict(&declared), "ok", "{what}");
-        let present = world
-            .state
-            .namespace(&path("/payments"))
-            .expect("memory is always readable");
+        let present = world.namespace("/payments");
         assert_eq!(present.expect("it exists").settings.governance, tighter, "{what}");
     }
 }
@@ -257,11 +249,7 @@ fn a_child_goes_below_no_ancestors_floor_not_even_alone() {
         verdict(&world.declare("root", "/payments/eu", "eu", governance(&[]))),
         "ok"
     );
-    let below = path("/payments/eu/west");
-    let mut lineage = Vec::new();
-    for place in below.ancestors() {
-        lineage.extend(world.state.namespace(&place).expect("memory is always readable"));
-    }
+    let lineage = lineage(&world.state, &path("/payments/eu"));
     assert_eq!(effective_workflow(lineage.iter().map(AsRef::as_ref)), workflow(3));
 }
 
@@ -288,9 +276,7 @@ fn only_an_admin_declares() {
 #[test]
 fn a_namespace_put_between_others_only_tightens() {
     let mut world = World::new();
-    world
-        .declare("root", "/a", "a", governance(&[(Role::Admin, &["ann"])]))
-        .expect("a declaration");
+    world.add_namespace("/a", governance(&[(Role::Admin, &["ann"])]));
     let alone = Governance {
         inherit: false,
         ..governance(&[(Role::Admin, &["amy"])])
@@ -344,13 +330,8 @@ fn only_an_empty_namespace_that_says_so_goes_with_its_object() {
     }
     assert_eq!(verdict(&world.apply(writing("root", "/full", "rate", "1"))), "ok");
     for (name, is_left) in [("stays", true), ("goes", false), ("full", true)] {
-        let at = path(&format!("/{name}"));
-        let released = ReleaseNamespace {
-            path: at.clone(),
-            claim: claim(name),
-        };
-        world.apply(Command::ReleaseNamespace(released)).expect("a release");
-        let found = world.state.namespace(&at).expect("memory is always readable");
+        world.release(name);
+        let found = world.namespace(&format!("/{name}"));
         assert_eq!(found.is_some(), is_left, "{name}");
         assert_eq!(world.claimed(name), None);
     }

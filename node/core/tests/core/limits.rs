@@ -3,12 +3,12 @@
 use confman_core::access::Role;
 use confman_core::namespace::{Claim, Governance, NamespaceSettings, Workflow};
 use confman_core::principal::Principal;
-use confman_core::proposal::{Command, DeclareNamespace, InitialiseCluster, RegisterStampKey};
+use confman_core::proposal::{Command, InitialiseCluster};
 use confman_core::publish_request::{Decision, RequestSpec};
-use confman_core::stamp::{StampKeyStatement, StampedUser};
+use confman_core::stamp::{RequesterStatement, StampedUser};
 use confman_core::value::ConfigValue;
 use confman_testing::builders::{
-    KEY, KEY_DAYS, cluster_id, governance, initialise, path, reviewing, seconds, settings, sign, spec, stamp_key,
+    KEY, KEY_DAYS, declaring, governance, initialise, registering, reviewing, seconds, settings, sign, spec, stamp_key,
     subject, user, value, verdict, workflow,
 };
 use confman_testing::world::World;
@@ -32,8 +32,7 @@ fn declare(change: impl FnOnce(&mut NamespaceSettings)) -> String {
 }
 
 fn comment(bytes: usize, decision: Decision) -> String {
-    let mut world = World::with_payments(workflow(1));
-    world.submit("ada", "r1", "1").expect("a submission");
+    let mut world = World::with_request(workflow(1));
     let name = if decision == Decision::Withdraw { "ada" } else { "bob" };
     let mut statement = world.review_statement(name, "r1", decision);
     statement.comment = Some(text(bytes));
@@ -207,17 +206,8 @@ fn kubernetes_names_are_names() {
             expected,
             "uid {name:?}"
         );
-        let mut world = World::with_payments(workflow(1));
-        let wanted = spec("payments", "rate", "1");
-        let mut statement = world.requester_statement("ada", "r1", &wanted);
-        name.clone_into(&mut statement.name);
-        let mut command = world.submission("ada", "r1", wanted);
-        command.requester = sign(statement, KEY);
-        assert_eq!(
-            verdict(&world.apply(Command::SubmitRequest(command))),
-            expected,
-            "request {name:?}"
-        );
+        let submitted = submit_with(|said| name.clone_into(&mut said.name));
+        assert_eq!(submitted, expected, "request {name:?}");
     }
 }
 
@@ -227,12 +217,9 @@ fn claim_with(change: impl FnOnce(&mut Claim)) -> String {
     change(&mut claim);
     let governance: Governance = governance(&[]);
     let statement = world.governance_statement("root", "/payments", &claim.name, &governance);
-    verdict(&world.apply(Command::DeclareNamespace(DeclareNamespace {
-        claim,
-        path: path("/payments"),
-        governance: sign(statement, KEY),
-        settings: settings(governance),
-    })))
+    let mut command = declaring("payments", sign(statement, KEY), settings(governance));
+    command.claim = claim;
+    verdict(&world.apply_declaration(&command))
 }
 
 #[test]
@@ -240,12 +227,7 @@ fn a_stamp_key_has_a_short_name_and_thirty_two_good_bytes() {
     let register = |key_id: &str, public: Option<Vec<u8>>| {
         let mut key = stamp_key(key_id, seconds(100));
         key.public_key = public.unwrap_or(key.public_key);
-        let statement = StampKeyStatement {
-            cluster_id: cluster_id("c1"),
-            key,
-        };
-        let key = sign(statement, KEY);
-        verdict(&World::new().apply(Command::RegisterStampKey(RegisterStampKey { key })))
+        verdict(&World::new().apply(registering(key, KEY)))
     };
     assert_limit(64, |length| register(&"k".repeat(length), None));
     assert_eq!(register("K-1._z", None), "ok");
@@ -272,23 +254,16 @@ fn a_stamp_key_lives_ninety_days_at_most() {
         ("longest", 90 * day, "ok"),
         ("too-long", 90 * day + 1, "InvalidField"),
     ] {
-        let mut world = World::new();
-        let statement = StampKeyStatement {
-            cluster_id: cluster_id("c1"),
-            key: stamp_key(name, seconds(end)),
-        };
-        let registered = world.apply(Command::RegisterStampKey(RegisterStampKey {
-            key: sign(statement, KEY),
-        }));
+        let registered = World::new().apply(registering(stamp_key(name, seconds(end)), KEY));
         assert_eq!(verdict(&registered), expected, "{name}");
     }
 }
 
-fn submit_as(user: StampedUser) -> String {
+fn submit_with(change: impl FnOnce(&mut RequesterStatement)) -> String {
     let mut world = World::with_payments(workflow(1));
     let wanted = spec("payments", "rate", "1");
     let mut statement = world.requester_statement("ada", "r1", &wanted);
-    statement.user = user;
+    change(&mut statement);
     let mut command = world.submission("ada", "r1", wanted);
     command.requester = sign(statement, KEY);
     verdict(&world.apply(Command::SubmitRequest(command)))
@@ -316,6 +291,6 @@ fn a_stamped_user_has_readable_names_and_at_most_sixty_four_groups() {
         (with("oidc/ada", Vec::new()), "Forbidden"),
     ];
     for (user, expected) in cases {
-        assert_eq!(submit_as(user.clone()), expected, "{user:?}");
+        assert_eq!(submit_with(|said| said.user = user.clone()), expected, "{user:?}");
     }
 }

@@ -17,11 +17,11 @@ use confman_core::identity::Identity;
 use confman_core::ids::LogPosition;
 use confman_core::memory::MemoryState;
 use confman_core::namespace::{Governance, PublishMode, Workflow};
-use confman_core::principal::{Actor, Principal};
-use confman_core::proposal::{Command, Proposal, PutNamespace};
+use confman_core::principal::Principal;
+use confman_core::proposal::Command;
 use confman_core::publish_request::RequestState;
 use confman_core::state::Change;
-use confman_testing::builders::{governance, initialise, path, seconds, settings, workflow};
+use confman_testing::builders::{governance, initialise, making, proposal, settings, workflow};
 use heard::Heard;
 
 use crate::judge::version_of;
@@ -82,15 +82,6 @@ fn id(request: usize) -> String {
     format!("pr-{}", FIRST_INDEX + request as u64)
 }
 
-fn proposal(command: Command) -> Proposal {
-    Proposal {
-        proposed_at: seconds(0),
-        trace_id: None,
-        idempotency: None,
-        command,
-    }
-}
-
 impl Workflows {
     fn begin(&self) -> MemoryState {
         let mut memory = MemoryState::default();
@@ -102,18 +93,14 @@ impl Workflows {
             };
         }
         let everyone: Vec<&str> = LOGINS.iter().map(|(login, _)| *login).collect();
-        let makes = Command::PutNamespace(PutNamespace {
-            actor: Actor::new(Principal::user("root")),
-            path: path("/payments"),
-            settings: settings(Governance {
-                workflow: Some(Workflow {
-                    publish: self.publish,
-                    ..workflow(1)
-                }),
-                ..governance(&[(Role::Publisher, &everyone)])
+        let governance = Governance {
+            workflow: Some(Workflow {
+                publish: self.publish,
+                ..workflow(1)
             }),
-            expected_revision: None,
-        });
+            ..governance(&[(Role::Publisher, &everyone)])
+        };
+        let makes = making("root", "/payments", settings(governance));
         for (at, command) in [first, makes].into_iter().enumerate() {
             let at = LogPosition {
                 term: 1,

@@ -7,8 +7,8 @@ use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::Governance;
 use confman_core::principal::{Actor, Principal, PrincipalKind};
-use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
-use confman_testing::builders::{caller, governance, key, path, settings, spec, verdict, workflow, writing};
+use confman_core::proposal::{Command, DeleteNamespace};
+use confman_testing::builders::{caller, governance, key, making, path, settings, spec, verdict, workflow, writing};
 use confman_testing::world::World;
 
 #[test]
@@ -169,17 +169,12 @@ fn names_from_outside_are_parsed_not_trusted() {
 
 #[test]
 fn a_full_path_never_names_a_key_and_a_namespace() {
-    let mut world = World::with_payments(workflow(1));
-    world.submit("ada", "r1", "1").expect("a submission");
-    world
-        .declare("root", "/payments/limit", "limit", governance(&[]))
-        .expect("a declaration");
+    let mut world = World::with_request(workflow(1));
+    world.add_namespace("/payments/limit", governance(&[]));
     let taken = world.submit_spec("ada", "r2", spec("payments", "limit", "1"));
     assert_eq!(verdict(&taken), "NameTaken", "a key where a namespace is");
     let mut unreviewed = World::with_floor(confman_testing::builders::UNREVIEWED);
-    unreviewed
-        .declare("root", "/payments", "payments", governance(&[]))
-        .expect("a declaration");
+    unreviewed.add_namespace("/payments", governance(&[]));
     let written = unreviewed.apply(writing("root", "/", "payments", "1"));
     assert_eq!(verdict(&written), "NameTaken", "a direct write where a namespace is");
     world
@@ -190,8 +185,7 @@ fn a_full_path_never_names_a_key_and_a_namespace() {
         "NameTaken",
         "looked at again at the decision"
     );
-    let mut published = World::with_payments(workflow(1));
-    published.submit("ada", "r1", "1").expect("a submission");
+    let mut published = World::with_request(workflow(1));
     published.approve("bob", "r1").expect("a publication");
     let declared = published.declare("root", "/payments/rate", "rate", governance(&[]));
     assert_eq!(verdict(&declared), "NameTaken", "a namespace where a key is");
@@ -208,12 +202,7 @@ fn what_somebody_may_not_read_is_not_named_to_them() {
         ("/payments", governance(&[(Role::Admin, &["ann"])])),
         ("/payments/secret", hidden),
     ] {
-        let made = world.apply(Command::PutNamespace(PutNamespace {
-            actor: caller("root"),
-            path: path(at),
-            settings: settings(governance),
-            expected_revision: None,
-        }));
+        let made = world.apply(making("root", at, settings(governance)));
         made.expect("a new namespace");
     }
     let taken = world.apply(writing("ann", "/payments", "secret", "1"));

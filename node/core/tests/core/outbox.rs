@@ -3,15 +3,12 @@
 use std::collections::BTreeSet;
 
 use confman_core::access::Role;
-use confman_core::namespace::{Governance, NamespaceSettings};
+use confman_core::namespace::NamespaceSettings;
 use confman_core::outcome::Outcome;
-use confman_core::proposal::{Command, PutNamespace, RecordDelivery};
+use confman_core::proposal::{Command, RecordDelivery};
 use confman_core::state::StateView as _;
-use confman_core::webhook::{
-    Delivery, DeliveryResult, SecretSource, TargetName, WebhookEvent, WebhookFormat, WebhookHeaders, WebhookTarget,
-    WebhookUrl,
-};
-use confman_testing::builders::{caller, governance, path, settings, workflow, writing};
+use confman_core::webhook::{Delivery, DeliveryResult, WebhookEvent, WebhookTarget};
+use confman_testing::builders::{UNREVIEWED, governance, making, path, settings, webhook_target};
 use confman_testing::world::World;
 
 const REFUSED: DeliveryResult = DeliveryResult::Refused {
@@ -22,30 +19,16 @@ const DELIVERED: DeliveryResult = DeliveryResult::Delivered { status: 204 };
 
 /// A namespace without review whose target `hook` hears of what is published.
 fn world() -> World {
-    let mut world = World::with_floor(confman_core::namespace::Workflow {
-        require_approval: false,
-        ..workflow(1)
-    });
+    let mut world = World::with_floor(UNREVIEWED);
     let target = WebhookTarget {
-        name: TargetName::parse("hook").expect("a name"),
-        url: WebhookUrl::parse("https://hooks.example.org/in").expect("a url"),
-        format: WebhookFormat::Generic,
         events: BTreeSet::from([WebhookEvent::Published]),
-        secret: SecretSource::parse("hook").expect("a secret"),
-        recursive: false,
-        headers: WebhookHeaders::default(),
+        ..webhook_target("hook")
     };
-    let governance: Governance = governance(&[(Role::Publisher, &["bob"])]);
-    let makes = Command::PutNamespace(PutNamespace {
-        actor: caller("root"),
-        path: path("/payments"),
-        settings: NamespaceSettings {
-            webhooks: vec![target],
-            ..settings(governance)
-        },
-        expected_revision: None,
-    });
-    world.apply(makes).expect("a namespace");
+    let settings = NamespaceSettings {
+        webhooks: vec![target],
+        ..settings(governance(&[(Role::Publisher, &["bob"])]))
+    };
+    world.apply(making("root", "/payments", settings)).expect("a namespace");
     world
 }
 
@@ -69,12 +52,10 @@ fn record(world: &mut World, delivery: &Delivery, attempt: u32, result: Delivery
 fn each_publish_waits_for_its_target_once() {
     let mut world = world();
     assert_eq!(due(&world), []);
-    world.apply(writing("bob", "/payments", "rate", "1")).expect("a write");
-    world
-        .apply(writing("bob", "/payments", "rate", "1"))
-        .expect("the same again");
+    world.put("bob", "1").expect("a write");
+    world.put("bob", "1").expect("the same again");
     assert_eq!(due(&world).len(), 1);
-    world.apply(writing("bob", "/payments", "rate", "2")).expect("a write");
+    world.put("bob", "2").expect("a write");
     let ids: BTreeSet<String> = due(&world).into_iter().map(|delivery| delivery.id).collect();
     assert_eq!(ids.len(), 2);
 }
@@ -82,7 +63,7 @@ fn each_publish_waits_for_its_target_once() {
 #[test]
 fn an_attempt_that_is_recorded_twice_counts_once() {
     let mut world = world();
-    world.apply(writing("bob", "/payments", "rate", "1")).expect("a write");
+    world.put("bob", "1").expect("a write");
     let delivery = due(&world).remove(0);
     assert!(record(&mut world, &delivery, 0, REFUSED));
     assert!(!record(&mut world, &delivery, 0, REFUSED), "the same attempt");
@@ -106,7 +87,7 @@ fn an_attempt_that_is_recorded_twice_counts_once() {
 #[test]
 fn attempts_leave_no_event() {
     let mut world = world();
-    world.apply(writing("bob", "/payments", "rate", "1")).expect("a write");
+    world.put("bob", "1").expect("a write");
     let delivery = due(&world).remove(0);
     let before = world.head().count;
     record(&mut world, &delivery, 0, REFUSED);

@@ -10,10 +10,10 @@ use confman_core::memory::MemoryState;
 use confman_core::namespace::Governance;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::{Actor, Principal};
-use confman_core::proposal::{AuthenticatedReview, Command, Proposal, PutNamespace, Review, ReviewRequest};
+use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest};
 use confman_core::publish_request::RequestState;
 use confman_core::state::StateView as _;
-use confman_testing::builders::{governance, initialise, seconds, settings, workflow};
+use confman_testing::builders::{governance, initialise, making, proposal, settings, workflow};
 
 const ADMINS: [&str; 2] = ["ann", "amy"];
 /// Who may become a viewer: each is a loosening of its own.
@@ -74,13 +74,7 @@ impl Desk {
             term: 1,
             index: self.index,
         };
-        let proposal = Proposal {
-            proposed_at: seconds(0),
-            trace_id: None,
-            idempotency: None,
-            command,
-        };
-        let applied = apply(&self.memory, at, &proposal).expect("memory is always readable");
+        let applied = apply(&self.memory, at, &proposal(command)).expect("memory is always readable");
         self.memory.commit(applied.changes);
         applied.result
     }
@@ -105,15 +99,11 @@ impl Desk {
         if !viewers.is_empty() {
             roles.push((Role::Viewer, viewers));
         }
-        let written = self.apply(Command::PutNamespace(PutNamespace {
-            actor: Actor::new(Principal::user(ADMINS[admin])),
-            path: NamespacePath::root(),
-            settings: settings(Governance {
-                workflow: Some(workflow(1)),
-                ..governance(&roles)
-            }),
-            expected_revision: None,
-        }));
+        let governance = Governance {
+            workflow: Some(workflow(1)),
+            ..governance(&roles)
+        };
+        let written = self.apply(making(ADMINS[admin], "/", settings(governance)));
         written.expect("an admin may ask for it");
     }
 

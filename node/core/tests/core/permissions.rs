@@ -3,15 +3,14 @@
 use confman_core::access::{Action, Role, allows};
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
 use confman_core::digest::Digest;
-use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, Governance, may};
 use confman_core::outcome::Rejection;
 use confman_core::principal::{Actor, Principal};
-use confman_core::proposal::{Command, IssueApiKey, Precondition, PutDraft, PutNamespace, PutSchema};
+use confman_core::proposal::{Command, IssueApiKey, Precondition, PutDraft, PutSchema};
 use confman_core::publish_request::Decision;
-use confman_core::state::StateView as _;
+use confman_core::state::Change;
 use confman_testing::builders::{
-    UNREVIEWED, caller, governance, key, path, seconds, settings, spec, subject, user, value, verdict, writing,
+    UNREVIEWED, caller, governance, key, making, path, seconds, settings, spec, subject, user, value, verdict, writing,
 };
 use confman_testing::world::World;
 
@@ -84,9 +83,12 @@ fn own(inherit: bool) -> Governance {
     }
 }
 
-fn assigning(namespace: &mut ConfigNamespace, role: Role, holder: &str) {
+/// Written straight into the state: nobody may widen the roles of a namespace that exists.
+fn assign(world: &mut World, at: &str, role: Role, holder: &str) {
+    let mut namespace = stored(world, at);
     let roles = &mut namespace.settings.governance.roles;
     roles.entry(role).or_default().insert(subject(holder));
+    world.state.commit(vec![Change::PutNamespace(Box::new(namespace))]);
 }
 
 /// `/`, `/a` and `/a/b`, where `holder` has `role` at `place`, and ada's request r1 in `/a/b` is pending.
@@ -96,35 +98,26 @@ fn world(place: Place, role: Role, holder: &str) -> World {
         Place::Own | Place::Parent | Place::Top => true,
         Place::ParentCut | Place::TopCut => false,
     };
-    world
-        .declare("root", "/a", "a", governance(&[]))
-        .expect("a declaration");
-    world
-        .declare("root", "/a/b", "b", own(inherits))
-        .expect("a declaration");
+    world.add_namespace("/a", governance(&[]));
+    world.add_namespace("/a/b", own(inherits));
     let holding = match place {
         Place::Own => "/a/b",
         Place::Parent | Place::ParentCut => "/a",
         Place::Top | Place::TopCut => "/",
     };
-    // Written straight into the state: nobody may widen the roles of a namespace that exists.
-    let mut namespace = stored(&world, &path(holding));
-    assigning(&mut namespace, role, holder);
-    let change = confman_core::state::Change::PutNamespace(Box::new(namespace));
-    world.state.commit(vec![change]);
+    assign(&mut world, holding, role, holder);
     world
         .submit_spec("ada", "r1", spec("b", "rate", "1"))
         .expect("a submission");
     world
 }
 
-fn stored(world: &World, at: &NamespacePath) -> ConfigNamespace {
-    let namespace = world.state.namespace(at).expect("memory is always readable");
-    ConfigNamespace::clone(&namespace.expect("it exists"))
+fn stored(world: &World, at: &str) -> ConfigNamespace {
+    ConfigNamespace::clone(&world.namespace(at).expect("it exists"))
 }
 
 fn lineage(world: &World) -> Vec<ConfigNamespace> {
-    ["/a/b", "/a", "/"].iter().map(|at| stored(world, &path(at))).collect()
+    ["/a/b", "/a", "/"].iter().map(|at| stored(world, at)).collect()
 }
 
 #[test]
@@ -164,11 +157,7 @@ fn roles_add_up_and_the_strongest_counts() {
     let mut world = world(Place::Own, Role::Viewer, "zoe");
     let zoe = Actor::new(Principal::user("zoe"));
     assert!(!may(&lineage(&world), &zoe, Action::Review));
-    let mut parent = stored(&world, &path("/a"));
-    assigning(&mut parent, Role::Publisher, "zoe");
-    world
-        .state
-        .commit(vec![confman_core::state::Change::PutNamespace(Box::new(parent))]);
+    assign(&mut world, "/a", Role::Publisher, "zoe");
     assert!(
         may(&lineage(&world), &zoe, Action::Review),
         "a weaker role below takes nothing away"
@@ -202,12 +191,7 @@ fn over_http_command(name: &str, command: &str) -> Command {
             expected: Precondition::Any,
             verdict: None,
         }),
-        "make below" => Command::PutNamespace(PutNamespace {
-            actor,
-            path: path("/a/b/d"),
-            settings: settings(governance(&[])),
-            expected_revision: None,
-        }),
+        "make below" => making(name, "/a/b/d", settings(governance(&[]))),
         "store schema" => Command::PutSchema(PutSchema {
             actor,
             path: path("/a/b"),
@@ -248,7 +232,7 @@ fn attempt(world: &mut World, name: &str, command: &str) -> String {
             world.apply(command)
         }
         "tighten" => {
-            let mut tighter = stored(world, &path("/a/b")).settings.governance;
+            let mut tighter = stored(world, "/a/b").settings.governance;
             tighter.workflow = Some(confman_testing::builders::workflow(3));
             world.declare(name, "/a/b", "b", tighter)
         }
@@ -290,10 +274,8 @@ fn a_requester_takes_back_what_they_asked_for_and_no_role_lets_another() {
         assert_eq!(verdict(&world.withdraw("zoe", "r1")), "InvalidStamp", "{role}");
     }
     let mut world = world(Place::Own, Role::Viewer, "zoe");
-    let mut without_ada = stored(&world, &path("/a/b"));
+    let mut without_ada = stored(&world, "/a/b");
     without_ada.settings.governance.roles.remove(&Role::Editor);
-    world
-        .state
-        .commit(vec![confman_core::state::Change::PutNamespace(Box::new(without_ada))]);
+    world.state.commit(vec![Change::PutNamespace(Box::new(without_ada))]);
     assert_eq!(verdict(&world.withdraw("ada", "r1")), "ok", "also without a role");
 }

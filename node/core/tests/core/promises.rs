@@ -8,26 +8,26 @@ use confman_core::principal::Principal;
 use confman_core::proposal::Command;
 use confman_core::publish_request::{Decision, Operation, RequestSpec};
 use confman_core::schema::KeyRules;
-use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
 use confman_testing::builders::{
-    UNREVIEWED, caller, governance, path, reviewing_over_http, spec, subject, value, verdict, workflow, writing,
+    UNREVIEWED, caller, governance, reviewing_over_http, spec, subject, value, verdict, workflow, writing,
 };
 use confman_testing::world::{Entry, World};
 
 use crate::scenario::{played, run};
 use crate::scenarios;
 
+/// The text of the scenario in the file `name`.
+fn scenario(name: &str) -> String {
+    let found = scenarios::all().into_iter().find(|(file, _)| file == name);
+    found.expect("a scenario of that name").1
+}
+
 /// Plays the scenarios of these files.
 fn kept_by(names: &[&str]) {
-    let all = scenarios::all();
     for name in names {
-        let (_, text) = all
-            .iter()
-            .find(|(file, _)| file == name)
-            .expect("a scenario of that name");
-        assert_eq!(run(name, text), Ok(()));
+        assert_eq!(run(name, &scenario(name)), Ok(()));
     }
 }
 
@@ -88,11 +88,7 @@ fn last_verdict(world: &World) -> Option<Verdict> {
 
 #[test]
 fn a_schema_edited_while_a_request_is_open_forces_a_new_judgement_and_voids_no_approval() {
-    let all = scenarios::all();
-    let (_, text) = all
-        .iter()
-        .find(|(name, _)| name == "schema-edited.txt")
-        .expect("a scenario of that name");
+    let text = scenario("schema-edited.txt");
     let (before, edited) = text.split_once("# A new revision").expect("the schema is edited");
     let judged_before = last_verdict(&played("before", before).expect("it comes out as written"));
     let mut world = played("edited", &format!("{before}# {edited}")).expect("it comes out as written");
@@ -238,7 +234,6 @@ fn approved_settings_are_updated_by_who_asked_for_them() {
     let statement = world.review_statement("root", request_id.as_str(), Decision::Approve);
     let approval = reviewing_over_http(request_id.as_str(), caller("root"), &statement);
     assert_eq!(verdict(&world.apply(approval)), "ok");
-    let namespace = world.state.namespace(&path("/payments"));
-    let namespace = namespace.expect("memory does not fail").expect("it was declared");
+    let namespace = world.namespace("/payments").expect("it was declared");
     assert_eq!(namespace.updated_by, subject("ann"));
 }

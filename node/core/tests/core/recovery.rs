@@ -12,10 +12,15 @@ use confman_testing::builders::{KEY, KEY_DAYS, cluster_id, governance, seconds, 
 use confman_testing::world::World;
 
 fn recovery(world: &World, id: &str) -> Command {
+    keeping(id, world.position().index - 1, RecoveryCause::Backup)
+}
+
+/// A recovery as the cluster `id` that keeps the log up to `kept_index`.
+fn keeping(id: &str, kept_index: u64, cause: RecoveryCause) -> Command {
     Command::RecoverCluster(RecoverCluster {
         cluster_id: cluster_id(id),
-        kept_index: world.position().index - 1,
-        cause: RecoveryCause::Backup,
+        kept_index,
+        cause,
         stamp_keys: Vec::new(),
     })
 }
@@ -40,8 +45,7 @@ fn a_recovered_cluster_has_a_new_identity_and_no_open_request() {
         world.last_events(),
         [AuditAction::ClusterRecovered, AuditAction::RequestWithdrawn]
     );
-    let cluster = world.state.cluster().expect("memory is always readable");
-    let cluster = cluster.expect("it has a record");
+    let cluster = world.cluster();
     assert_eq!(cluster.cluster_id, cluster_id("c2"));
     assert_eq!(cluster.recoveries[0].from, cluster_id("c1"));
     assert_eq!(cluster.recoveries[0].kept_index, kept);
@@ -59,13 +63,9 @@ fn of_the_stamps_for_the_lost_cluster_only_the_one_in_force_counts() {
         world.declaration("root", "/payments", "payments", governance(&[(Role::Admin, admins)]))
     };
     let first = declaration(&mut world, 1, &["ann", "eve"]);
-    world
-        .apply(Command::DeclareNamespace(first.clone()))
-        .expect("a declaration");
+    world.apply_declaration(&first).expect("a declaration");
     let second = declaration(&mut world, 2, &["ann"]);
-    world
-        .apply(Command::DeclareNamespace(second.clone()))
-        .expect("a declaration");
+    world.apply_declaration(&second).expect("a declaration");
     let never_sent = declaration(&mut world, 3, &[]);
     let command = recovery(&world, "c2");
     world.apply(command).expect("a recovery");
@@ -111,36 +111,20 @@ fn the_new_cluster_needs_an_id_of_its_own_and_keeps_only_what_was_before() {
     };
     let same = recovery(&world, "c1");
     assert_eq!(field(world.apply(same)), "clusterId");
-    let later = Command::RecoverCluster(RecoverCluster {
-        cluster_id: cluster_id("c2"),
-        kept_index: world.position().index,
-        cause: RecoveryCause::Volume,
-        stamp_keys: Vec::new(),
-    });
+    let later = keeping("c2", world.position().index, RecoveryCause::Volume);
     assert_eq!(field(world.apply(later)), "keptIndex");
     let mut empty = World::empty();
-    let command = Command::RecoverCluster(RecoverCluster {
-        cluster_id: cluster_id("c2"),
-        kept_index: 0,
-        cause: RecoveryCause::Volume,
-        stamp_keys: Vec::new(),
-    });
+    let command = keeping("c2", 0, RecoveryCause::Volume);
     assert_eq!(empty.apply(command), Err(Rejection::ClusterNotInitialised));
 }
 
 #[test]
 fn only_what_lies_between_the_kept_entries_and_the_recovery_is_lost() {
     let mut world = World::with_payments(workflow(1));
-    let command = Command::RecoverCluster(RecoverCluster {
-        cluster_id: cluster_id("c2"),
-        kept_index: 1,
-        cause: RecoveryCause::Volume,
-        stamp_keys: Vec::new(),
-    });
+    let command = keeping("c2", 1, RecoveryCause::Volume);
     let at = world.position().index;
     world.apply(command).expect("a recovery");
-    let cluster = world.state.cluster().expect("memory is always readable");
-    let cluster = cluster.expect("it has a record");
+    let cluster = world.cluster();
     assert!(!cluster.has_lost(1));
     assert!(cluster.has_lost(at - 1));
     assert!(!cluster.has_lost(at));
@@ -160,9 +144,7 @@ fn a_cluster_version_only_grows_and_a_recovered_cluster_keeps_it() {
     let mut world = World::with_payments(workflow(1));
     let mut raise = |to| {
         let applied = world.propose(Command::RaiseClusterVersion(RaiseClusterVersion { to }));
-        let cluster = world.state.cluster().expect("memory is always readable");
-        let version = cluster.expect("it has a record").version;
-        (applied.result, version, applied.changes.len())
+        (applied.result, world.cluster().version, applied.changes.len())
     };
     let raised = |version| Ok(Outcome::ClusterVersionRaised { version });
     assert_eq!(raise(1), (raised(1), 1, 0));
@@ -170,6 +152,5 @@ fn a_cluster_version_only_grows_and_a_recovered_cluster_keeps_it() {
     assert_eq!(raise(2), (raised(3), 3, 0));
     let command = recovery(&world, "c2");
     world.apply(command).expect("a recovery");
-    let cluster = world.state.cluster().expect("memory is always readable");
-    assert_eq!(cluster.expect("it has a record").version, 3);
+    assert_eq!(world.cluster().version, 3);
 }

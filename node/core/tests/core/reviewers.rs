@@ -1,35 +1,18 @@
 //! What readers are told about who may agree is what apply then lets happen.
 
-use std::sync::Arc;
-
-use confman_core::identity::Identity;
-use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use confman_core::reviewers::{approvals, eligible_subjects, waits_for};
-use confman_core::state::StateView as _;
 use confman_testing::acts::{PEOPLE, any_history};
 use confman_testing::builders::{KEY, path, reviewing, sign, spec, user, workflow};
 use confman_testing::history::play;
-use confman_testing::world::World;
+use confman_testing::world::{World, lineage};
 use proptest::prelude::*;
-
-fn lineage(world: &World, request: &PublishRequest) -> Vec<Arc<ConfigNamespace>> {
-    let at = &request.namespace;
-    let places = at.self_and_ancestors();
-    places
-        .filter_map(|place| world.state.namespace(&place).expect("memory is always readable"))
-        .collect()
-}
-
-fn identity(world: &World) -> Identity {
-    let cluster = world.state.cluster().expect("memory is always readable");
-    cluster.expect("a cluster").identity.clone()
-}
 
 fn waits_for_name(world: &World, request: &PublishRequest, name: &str) -> bool {
     let actor = user(name).actor();
-    waits_for(request, &lineage(world, request), &identity(world), &actor)
+    let lineage = lineage(&world.state, &request.namespace);
+    waits_for(request, &lineage, &world.cluster().identity, &actor)
 }
 
 /// Whether an approval by `name` would be counted now, or is refused for the sake of the key alone, which a namespace above
@@ -44,7 +27,8 @@ fn would_be_counted(world: &World, request: &PublishRequest, name: &str) -> bool
 
 fn eligible(world: &World, id: &str) -> Vec<String> {
     let request = world.request(id).expect("a request");
-    let subjects = eligible_subjects(&request, &lineage(world, &request), &identity(world));
+    let lineage = lineage(&world.state, &request.namespace);
+    let subjects = eligible_subjects(&request, &lineage, &world.cluster().identity);
     subjects.iter().map(ToString::to_string).collect()
 }
 
@@ -66,8 +50,7 @@ proptest! {
 
 #[test]
 fn those_who_may_review_are_listed_without_machines_and_contributors() {
-    let mut world = World::with_payments(workflow(2));
-    world.submit("ada", "r1", "1").expect("ada is editor");
+    let mut world = World::with_request(workflow(2));
     assert_eq!(
         eligible(&world, "r1"),
         [
@@ -97,8 +80,7 @@ fn those_who_may_review_are_listed_without_machines_and_contributors() {
 
 #[test]
 fn nothing_waits_for_who_has_approved_or_asked() {
-    let mut world = World::with_payments(workflow(2));
-    world.submit("ada", "r1", "1").expect("ada is editor");
+    let mut world = World::with_request(workflow(2));
     world.approve("bob", "r1").expect("bob is publisher");
     let request = world.request("r1").expect("a request");
     let waits = |name| waits_for_name(&world, &request, name);
@@ -106,7 +88,8 @@ fn nothing_waits_for_who_has_approved_or_asked() {
         ["ada", "bob", "carol", "eve", "root"].map(waits),
         [false, false, true, false, true]
     );
-    let counted = approvals(&request, &lineage(&world, &request), &identity(&world));
+    let lineage = lineage(&world.state, &request.namespace);
+    let counted = approvals(&request, &lineage, &world.cluster().identity);
     assert_eq!((counted.approvers.len(), counted.required), (1, 2));
     assert!(!counted.are_enough());
     assert_eq!(request.namespace, path("/payments"));

@@ -2,17 +2,24 @@
 
 use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
-use confman_core::namespace::{Claim, NamespaceSettings, SchemaBinding};
-use confman_core::proposal::{Command, DeclareNamespace, RegisterStampKey, Review, SubmitRequest};
+use confman_core::namespace::{NamespaceSettings, SchemaBinding};
+use confman_core::proposal::{Command, RegisterStampKey, Review, SubmitRequest};
 use confman_core::publish_request::{Decision, RequestSpec};
 use confman_core::stamp::{
     GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampKeyStatement, Statement,
 };
 use confman_testing::builders::{
-    KEY, KEY_DAYS, claim, cluster_id, governance, nonce, path, request_id, reviewing, seconds, settings, sign,
-    signing_key, spec, stamp_key, value, verdict, workflow,
+    KEY, KEY_DAYS, cluster_id, declaring, governance, nonce, path, registering, request_id, reviewing, seconds,
+    settings, sign, signing_key, spec, stamp_key, value, verdict, workflow,
 };
 use confman_testing::world::World;
+
+/// Each decision on r1, by somebody who may make it.
+const REVIEWS: [(&str, Decision); 3] = [
+    ("bob", Decision::Approve),
+    ("bob", Decision::Reject),
+    ("ada", Decision::Withdraw),
+];
 
 /// `/payments`, and ada's request r1 for two approvals.
 fn world() -> World {
@@ -21,14 +28,17 @@ fn world() -> World {
     world
 }
 
-fn submit(world: &mut World, spec: RequestSpec, requester: Signed<RequesterStatement>) -> String {
-    let command = SubmitRequest {
+fn submission(spec: RequestSpec, requester: Signed<RequesterStatement>) -> Command {
+    Command::SubmitRequest(SubmitRequest {
         request_id: request_id("r2"),
         spec,
         requester,
         verdict: None,
-    };
-    verdict(&world.apply(Command::SubmitRequest(command)))
+    })
+}
+
+fn submit(world: &mut World, spec: RequestSpec, requester: Signed<RequesterStatement>) -> String {
+    verdict(&world.apply(submission(spec, requester)))
 }
 
 /// What comes of a submission whose statement was changed before it was signed.
@@ -42,18 +52,13 @@ fn submit_with(change: impl FnOnce(&mut RequesterStatement)) -> String {
 
 /// What comes of each review of r1 whose statement was changed before it was signed.
 fn review_with(change: impl Fn(&mut ReviewStatement)) -> Vec<String> {
-    let reviews = [
-        ("bob", Decision::Approve),
-        ("bob", Decision::Reject),
-        ("ada", Decision::Withdraw),
-    ];
     let outcome = |(name, decision)| {
         let mut world = world();
         let mut statement = world.review_statement(name, "r1", decision);
         change(&mut statement);
         verdict(&world.apply(reviewing("r1", sign(statement, KEY))))
     };
-    reviews.into_iter().map(outcome).collect()
+    REVIEWS.into_iter().map(outcome).collect()
 }
 
 fn all(expected: &str) -> Vec<String> {
@@ -162,13 +167,8 @@ fn a_governance_stamp_is_bound_to_cluster_object_path_and_fields() {
         let mut world = world();
         let mut statement = world.governance_statement("root", "/orders", "orders", &governance(&[]));
         change(&mut statement);
-        let command = Command::DeclareNamespace(DeclareNamespace {
-            claim: claim("orders"),
-            path: path("/orders"),
-            governance: sign(statement, KEY),
-            settings: settings(governance(&[])),
-        });
-        assert_eq!(verdict(&world.apply(command)), "InvalidStamp", "{what}");
+        let command = declaring("orders", sign(statement, KEY), settings(governance(&[])));
+        assert_eq!(verdict(&world.apply_declaration(&command)), "InvalidStamp", "{what}");
     }
 }
 
@@ -210,20 +210,13 @@ fn only_the_clusters_own_kubernetes_namespace_declares() {
     let mut world = world();
     let mut statement = world.governance_statement("root", "/orders", "orders", &governance(&[]));
     statement.kubernetes_namespace = "apps".to_owned();
-    let command = Command::DeclareNamespace(DeclareNamespace {
-        claim: Claim {
-            kubernetes_namespace: "apps".to_owned(),
-            ..claim("orders")
-        },
-        path: path("/orders"),
-        governance: sign(statement, KEY),
-        settings: settings(governance(&[])),
-    });
-    assert_eq!(verdict(&world.apply(command)), "NotDelegated");
+    let mut command = declaring("orders", sign(statement, KEY), settings(governance(&[])));
+    command.claim.kubernetes_namespace = "apps".to_owned();
+    assert_eq!(verdict(&world.apply_declaration(&command)), "NotDelegated");
 }
 
 /// The four commands that carry a stamp, each signed by `sign`.
-fn stamped(world: &World, key_id: &str, signer: &str) -> Vec<(&'static str, Command)> {
+fn stamped(world: &World, key_id: &str, signer: &str) -> Vec<Command> {
     let wanted = spec("payments", "limit", "5");
     let requester = signed(world.requester_statement("ada", "r2", &wanted), key_id, signer);
     let declared = world.governance_statement("root", "/orders", "orders", &governance(&[]));
@@ -231,40 +224,16 @@ fn stamped(world: &World, key_id: &str, signer: &str) -> Vec<(&'static str, Comm
         cluster_id: cluster_id("c1"),
         key: stamp_key("k2", Timestamp::from_millis(world.now.as_millis() + 1000)),
     };
+    let declared = declaring("orders", signed(declared, key_id, signer), settings(governance(&[])));
+    let key = signed(key, key_id, signer);
     let mut commands = vec![
-        (
-            "submit",
-            Command::SubmitRequest(SubmitRequest {
-                request_id: request_id("r2"),
-                spec: wanted,
-                requester,
-                verdict: None,
-            }),
-        ),
-        (
-            "declare",
-            Command::DeclareNamespace(DeclareNamespace {
-                claim: claim("orders"),
-                path: path("/orders"),
-                governance: signed(declared, key_id, signer),
-                settings: settings(governance(&[])),
-            }),
-        ),
-        (
-            "register",
-            Command::RegisterStampKey(RegisterStampKey {
-                key: signed(key, key_id, signer),
-            }),
-        ),
+        submission(wanted, requester),
+        Command::DeclareNamespace(declared),
+        Command::RegisterStampKey(RegisterStampKey { key }),
     ];
-    let reviews = [
-        ("bob", Decision::Approve),
-        ("bob", Decision::Reject),
-        ("ada", Decision::Withdraw),
-    ];
-    for (name, decision) in reviews {
+    for (name, decision) in REVIEWS {
         let review = signed(world.review_statement(name, "r1", decision), key_id, signer);
-        commands.push(("review", reviewing("r1", review)));
+        commands.push(reviewing("r1", review));
     }
     commands
 }
@@ -275,9 +244,7 @@ fn signed<S: Statement>(statement: S, key_id: &str, signer: &str) -> Signed<S> {
 
 fn verdicts(world: &World, key_id: &str, signer: &str) -> Vec<String> {
     let commands = stamped(world, key_id, signer).into_iter();
-    commands
-        .map(|(_, command)| verdict(&world.clone().apply(command)))
-        .collect()
+    commands.map(|command| verdict(&world.clone().apply(command))).collect()
 }
 
 #[test]
@@ -306,12 +273,7 @@ fn what_was_declared_can_be_described_anew_after_its_key_has_ended_but_not_gover
     let declare = |governance_stamp, display_name: &str| {
         let mut settings = settings(governance(&[]));
         settings.display_name = Some(display_name.to_owned());
-        Command::DeclareNamespace(DeclareNamespace {
-            claim: claim("orders"),
-            path: path("/orders"),
-            governance: governance_stamp,
-            settings,
-        })
+        Command::DeclareNamespace(declaring("orders", governance_stamp, settings))
     };
     let stamp = sign(statement.clone(), KEY);
     assert_eq!(verdict(&world.apply(declare(stamp.clone(), "Orders"))), "ok");
@@ -330,15 +292,7 @@ fn what_was_declared_can_be_described_anew_after_its_key_has_ended_but_not_gover
 #[test]
 fn a_key_ends_by_the_time_of_the_log_even_if_a_leaders_clock_runs_back() {
     let mut world = world();
-    let command = Command::RegisterStampKey(RegisterStampKey {
-        key: sign(
-            StampKeyStatement {
-                cluster_id: cluster_id("c1"),
-                key: stamp_key("k2", seconds(100)),
-            },
-            KEY,
-        ),
-    });
+    let command = registering(stamp_key("k2", seconds(100)), KEY);
     world.apply(command).expect("a key");
     world.now = seconds(200);
     world.submit("ada", "r3", "3").expect("a submission");

@@ -9,11 +9,8 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, NoteRotation, RecordDelivery};
 use confman_core::state::{Change, StateView as _};
-use confman_core::webhook::{
-    Delivery, DeliveryResult, FailureCause, SecretSource, TargetHealth, TargetName, TargetState, WebhookEvent,
-    WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl,
-};
-use confman_testing::builders::{UNREVIEWED, governance, key, path, settings, workflow};
+use confman_core::webhook::{Delivery, DeliveryResult, FailureCause, TargetHealth, TargetState, WebhookEvent};
+use confman_testing::builders::{UNREVIEWED, governance, key, path, settings, webhook_target, workflow};
 use confman_testing::world::World;
 
 const TAKEN: DeliveryResult = DeliveryResult::Delivered { status: 200 };
@@ -25,24 +22,12 @@ const GONE: DeliveryResult = DeliveryResult::Refused {
     retry_after_s: None,
 };
 
-fn target(name: &str) -> WebhookTarget {
-    WebhookTarget {
-        name: TargetName::parse(name).expect("a name"),
-        url: WebhookUrl::parse("https://hooks.example.org/in").expect("a url"),
-        format: WebhookFormat::Generic,
-        events: BTreeSet::new(),
-        secret: SecretSource::parse("hook").expect("a name"),
-        recursive: false,
-        headers: WebhookHeaders::default(),
-    }
-}
-
 /// `/payments` with the target `hook`: editor ada, publisher bob.
 fn world(floor: Workflow) -> World {
     let mut world = World::with_floor(floor);
     let roles: &[(Role, &[&str])] = &[(Role::Editor, &["ada"]), (Role::Publisher, &["bob"])];
     let settings = NamespaceSettings {
-        webhooks: vec![target("hook")],
+        webhooks: vec![webhook_target("hook")],
         ..settings(governance(roles))
     };
     let command = world.declaration_of("root", "/payments", "payments", settings);

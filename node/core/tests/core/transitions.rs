@@ -115,8 +115,7 @@ const ATTEMPTS: [(&str, Attempt); 13] = [
 
 /// A world in which carol has approved ada's request r1, and which then came to be in `state`.
 fn world(state: RequestState) -> World {
-    let mut world = World::with_payments(workflow(3));
-    world.submit("ada", "r1", "1").expect("a submission");
+    let mut world = World::with_request(workflow(3));
     world.approve("carol", "r1").expect("an approval");
     match state {
         RequestState::PendingReview => {}
@@ -186,8 +185,7 @@ fn what_is_final_stays_as_it_is() {
 
 #[test]
 fn the_last_approval_needed_publishes_at_once_in_the_name_of_the_last_approver() {
-    let mut world = World::with_payments(workflow(2));
-    world.submit("ada", "r1", "1").expect("a submission");
+    let mut world = World::with_request(workflow(2));
     world.approve("carol", "r1").expect("an approval");
     assert_eq!(world.live("/payments", "rate"), None);
     world.approve("bob", "r1").expect("a publication");
@@ -207,8 +205,7 @@ fn the_last_approval_needed_publishes_at_once_in_the_name_of_the_last_approver()
 
 #[test]
 fn a_rejection_that_comes_after_the_base_moved_is_still_a_rejection() {
-    let mut world = World::with_payments(workflow(1));
-    world.submit("ada", "r1", "1").expect("a submission");
+    let mut world = World::with_request(workflow(1));
     world.submit("ada", "r2", "2").expect("a submission");
     world.approve("bob", "r2").expect("a publication");
     world.reject("carol", "r1").expect("a rejection");
@@ -217,8 +214,7 @@ fn a_rejection_that_comes_after_the_base_moved_is_still_a_rejection() {
 
 #[test]
 fn a_superseded_request_counts_no_approval_and_names_both_versions() {
-    let mut world = World::with_payments(workflow(1));
-    world.submit("ada", "r1", "1").expect("a submission");
+    let mut world = World::with_request(workflow(1));
     world.submit("ada", "r2", "2").expect("a submission");
     world.approve("bob", "r2").expect("a publication");
     world.approve("carol", "r1").expect("supersedes");
@@ -264,13 +260,5 @@ fn the_digest_under_review_changes_with_every_part_of_the_content() {
     world
         .apply(reviewing("r4", sign(statement, confman_testing::builders::KEY)))
         .expect_err("r2's content");
-    assert_eq!(outcome_of_last(&world), "refused DigestMismatch");
-}
-
-fn outcome_of_last(world: &World) -> String {
-    let last = world.log.last().expect("something was tried");
-    last.applied.result.as_ref().map_or_else(
-        |rejection| format!("refused {}", reason(rejection)),
-        |_| "ok".to_owned(),
-    )
+    assert_eq!(outcome(&world), "refused DigestMismatch");
 }

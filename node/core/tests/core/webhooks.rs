@@ -2,28 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use confman_core::ids::{NamespacePath, Timestamp};
+use confman_core::ids::Timestamp;
 use confman_core::webhook::{
-    Delivery, DeliveryResult, DeliveryState, FailureCause, SecretSource, TargetName, WebhookError, WebhookEvent,
-    WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl, deliveries_for,
+    Delivery, DeliveryResult, DeliveryState, FailureCause, SecretSource, WebhookError, WebhookEvent, WebhookHeaders,
+    WebhookTarget, WebhookUrl, deliveries_for,
 };
+use confman_testing::builders::{path, webhook_target as target};
 use proptest::prelude::*;
-
-fn path(text: &str) -> NamespacePath {
-    NamespacePath::parse(text).expect("the path of a test is valid")
-}
-
-fn target(name: &str) -> WebhookTarget {
-    WebhookTarget {
-        name: TargetName::parse(name).expect("the name of a test is valid"),
-        url: WebhookUrl::parse("https://hooks.example.org/in").expect("the url of a test is valid"),
-        format: WebhookFormat::Generic,
-        events: BTreeSet::new(),
-        secret: SecretSource::parse("hook").expect("the secret of a test is valid"),
-        recursive: false,
-        headers: WebhookHeaders::default(),
-    }
-}
 
 fn delivery() -> Delivery {
     let (namespace, targets) = (path("/teams"), [target("hook")]);

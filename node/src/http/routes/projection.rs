@@ -234,27 +234,10 @@ fn too_large() -> Problem {
 #[cfg(test)]
 mod tests {
     use confman_core::digest::Digest;
-    use confman_core::ids::{ConfigKey, LogPosition, Timestamp};
     use confman_core::value::ConfigValue;
+    use confman_testing::builders::version;
 
     use super::*;
-
-    fn version(key: &str, value: ConfigValue) -> Version {
-        Version {
-            namespace: NamespacePath::root(),
-            key: ConfigKey::parse(key).expect("a key"),
-            number: 1,
-            digest: Some(value.digest()),
-            value: Some(value),
-            published_at: Timestamp::default(),
-            published_by: Principal::user("bob"),
-            request_id: None,
-            approvers: Vec::new(),
-            position: LogPosition { term: 1, index: 7 },
-            is_sensitive: false,
-            schema_revision: None,
-        }
-    }
 
     fn json(text: &str) -> ConfigValue {
         ConfigValue::from_json_text(text).expect("a value")

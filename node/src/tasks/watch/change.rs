@@ -209,6 +209,7 @@ impl Filter {
 mod tests {
     use confman_core::digest::Digest;
     use confman_core::value::ConfigValue;
+    use confman_testing::builders;
     use serde_json::json;
 
     use super::*;
@@ -253,17 +254,8 @@ mod tests {
             let value = ConfigValue::from_text(text).expect("small enough");
             Version {
                 namespace: change.namespace.clone(),
-                key: change.key.clone().expect("a key"),
                 number: 3,
-                digest: Some(value.digest()),
-                value: Some(value),
-                published_at: confman_core::ids::Timestamp::default(),
-                published_by: confman_core::principal::Principal::user("bob"),
-                request_id: None,
-                approvers: Vec::new(),
-                position: confman_core::ids::LogPosition { term: 1, index: 7 },
-                is_sensitive: false,
-                schema_revision: None,
+                ..builders::version("colour", value)
             }
         };
         let frame = change

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use confman_core::access::Role;
 use confman_core::entry::EntryMeta;
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::Governance;
+use confman_core::namespace::{Governance, NamespaceSettings};
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, Review, ReviewRequest};
 
@@ -33,56 +33,27 @@ pub(super) struct Pending {
 impl Pending {
     /// What `command` asked for.
     pub(super) fn of(command: &Command) -> Self {
-        match command {
-            Command::SetIdentity(command) => Self {
-                by: command.actor.principal.clone(),
-                wanted: Wanted::Persons(command.identity.aliases.clone()),
-            },
-            Command::DescribeEntry(command) => Self {
-                by: command.actor.principal.clone(),
-                wanted: Wanted::Said(place(&command.namespace, &command.key), command.meta.clone()),
-            },
-            Command::DeclareNamespace(command) => Self {
-                by: command.governance.statement.user.actor().principal,
-                wanted: Wanted::Settings {
-                    path: command.path.clone(),
-                    object: Some(command.claim.name.clone()),
-                    governance: command.settings.governance.clone(),
-                },
-            },
-            Command::PutNamespace(command) => Self {
-                by: command.actor.principal.clone(),
-                wanted: Wanted::Settings {
-                    path: command.path.clone(),
-                    object: None,
-                    governance: command.settings.governance.clone(),
-                },
-            },
-            Command::InitialiseCluster(_)
-            | Command::RegisterStampKey(_)
-            | Command::AddStampKey(_)
-            | Command::ReleaseNamespace(_)
-            | Command::SubmitRequest(_)
-            | Command::ApproveRequest(_)
-            | Command::RejectRequest(_)
-            | Command::WithdrawRequest(_)
-            | Command::PutEntry(_)
-            | Command::DeleteEntry(_)
-            | Command::PutDraft(_)
-            | Command::DeleteDraft(_)
-            | Command::OpenRequest(_)
-            | Command::PublishApproved(_)
-            | Command::RollBackEntry(_)
-            | Command::DeleteNamespace(_)
-            | Command::PutSchema(_)
-            | Command::IssueApiKey(_)
-            | Command::RevokeApiKey(_)
-            | Command::RecordDelivery(_)
-            | Command::NoteRotation(_)
-            | Command::RecoverCluster(_)
-            | Command::CompareReplicas(_)
-            | Command::GovernCluster(_)
-            | Command::RaiseClusterVersion(_) => unreachable!("{command:?} waits for no admin"),
+        let settings = |path: &NamespacePath, object, settings: &NamespaceSettings| Wanted::Settings {
+            path: path.clone(),
+            object,
+            governance: settings.governance.clone(),
+        };
+        let (by, wanted) = if let Command::SetIdentity(command) = command {
+            (command.actor.clone(), Wanted::Persons(command.identity.aliases.clone()))
+        } else if let Command::DescribeEntry(command) = command {
+            let place = place(&command.namespace, &command.key);
+            (command.actor.clone(), Wanted::Said(place, command.meta.clone()))
+        } else if let Command::DeclareNamespace(command) = command {
+            let wanted = settings(&command.path, Some(command.claim.name.clone()), &command.settings);
+            (command.governance.statement.user.actor(), wanted)
+        } else if let Command::PutNamespace(command) = command {
+            (command.actor.clone(), settings(&command.path, None, &command.settings))
+        } else {
+            unreachable!("{command:?} waits for no admin")
+        };
+        Self {
+            by: by.principal,
+            wanted,
         }
     }
 }

@@ -7,21 +7,19 @@ use confman_core::digest::Digest;
 use confman_core::entry::EntryMeta;
 use confman_core::identity::{HumanPatterns, Identity};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::{NamespaceSettings, schema_lineage};
+use confman_core::namespace::schema_lineage;
 use confman_core::principal::Actor;
 use confman_core::proposal::{
     AddStampKey, Command, DeleteDraft, DeleteEntry, DeleteNamespace, DescribeEntry, IssueApiKey, OpenRequest,
     Precondition, PutDraft, PutNamespace, PutSchema, RevokeApiKey, RollBackEntry, SetIdentity,
 };
-use confman_core::publish_request::{Decision, Operation, RequestSpec};
+use confman_core::publish_request::{Operation, RequestSpec};
 use confman_core::schema::{KeyRules, Violation};
 use confman_core::state::StateView as _;
 use confman_core::verdict::Verdict;
-use confman_core::webhook::{SecretSource, TargetName, WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl};
-use confman_testing::builders::{
-    caller, key, path, request_id, reviewing_over_http, seconds, settings, spec, subject, value,
-};
-use confman_testing::world::World;
+use confman_core::webhook::WebhookTarget;
+use confman_testing::builders::{caller, key, path, request_id, seconds, spec, value, webhook_target};
+use confman_testing::world::{World, lineage};
 
 use super::step::Step;
 
@@ -75,10 +73,7 @@ impl Step<'_> {
             "makes" => Command::PutNamespace(PutNamespace {
                 actor,
                 path: path(self.target),
-                settings: NamespaceSettings {
-                    webhooks: self.webhooks(),
-                    ..settings(self.governance())
-                },
+                settings: self.settings(),
                 expected_revision: self.number("revision"),
             }),
             "removes" => Command::DeleteNamespace(DeleteNamespace {
@@ -179,14 +174,10 @@ impl Step<'_> {
     fn identify(&self, world: &World, actor: Actor) -> Command {
         let cluster = world.state.cluster().expect("memory is always readable");
         let present = cluster.map_or_else(Identity::default, |cluster| cluster.identity.clone());
-        let pair = |text: &str| {
-            let (login, person) = text.split_once('>').expect("a login and a person");
-            (subject(login), subject(person))
-        };
         Command::SetIdentity(SetIdentity {
             actor,
             identity: Identity {
-                aliases: self.list("aliases").into_iter().map(pair).collect(),
+                aliases: self.aliases(),
                 anonymous_reads: self.has("anonymous"),
                 humans: match self.list("humans") {
                     humans if humans.is_empty() => present.humans.clone(),
@@ -201,9 +192,6 @@ impl Step<'_> {
     }
 
     fn issue(&self, actor: Actor) -> Command {
-        let end = self
-            .number("until")
-            .map(|time| i64::try_from(time).expect("a few seconds"));
         Command::IssueApiKey(IssueApiKey {
             key: ApiKeyRecord {
                 name: self.target.to_owned(),
@@ -215,37 +203,18 @@ impl Step<'_> {
                 },
                 created_by: actor.principal.clone(),
                 created_at: seconds(0),
-                expires_at: end.map(seconds),
+                expires_at: self.time("until"),
                 revoked_at: None,
             },
             actor,
         })
     }
 
-    /// The review of the target by an authenticated caller.
-    pub(super) fn authenticated_review(&self, world: &World, decision: Decision, verdict: Option<Verdict>) -> Command {
-        let mut statement = world.review_statement(self.who, self.target, decision);
-        if let Some(other) = self.option("digest") {
-            statement.digest = Digest::of(other.as_bytes());
-        }
-        statement.comment = self.option("saying").map(str::to_owned);
-        let mut command = reviewing_over_http(self.target, caller(self.who), &statement);
-        if let Command::ApproveRequest(review) | Command::PublishApproved(review) = &mut command {
-            review.verdict = verdict;
-        }
-        command
-    }
-
     /// `hooks=NAME,…`; a name that ends with `+` also hears of the namespaces below.
     pub(super) fn webhooks(&self) -> Vec<WebhookTarget> {
         let target = |name: &str| WebhookTarget {
-            name: TargetName::parse(name.trim_end_matches('+')).expect("a name"),
-            url: WebhookUrl::parse("https://hooks.example.org/in").expect("a url"),
-            format: WebhookFormat::Generic,
-            events: BTreeSet::new(),
-            secret: SecretSource::parse("hook").expect("a secret"),
             recursive: name.ends_with('+'),
-            headers: WebhookHeaders::default(),
+            ..webhook_target(name.trim_end_matches('+'))
         };
         self.list("hooks").into_iter().map(target).collect()
     }
@@ -265,10 +234,7 @@ impl Step<'_> {
             return None;
         }
         let outdated = self.option("outdated");
-        let places = namespace.self_and_ancestors();
-        let lineage: Vec<_> = places
-            .filter_map(|place| world.state.namespace(&place).expect("memory is always readable"))
-            .collect();
+        let lineage = lineage(&world.state, namespace);
         let early = u64::from(outdated == Some(""));
         let namespaces: BTreeMap<_, _> = schema_lineage(lineage.iter().map(AsRef::as_ref))
             .map(|holding| (holding.path.clone(), holding.revision - early))

@@ -7,20 +7,20 @@ use confman_core::cluster::{ClusterGovernance, StampKey};
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::identity::Identity;
-use confman_core::ids::NamespacePath;
+use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::namespace::{
     Channels, Claim, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
     SchemaReference, Workflow, governance_digest,
 };
+use confman_core::principal::Principal;
 use confman_core::proposal::{
     Command, DeclareNamespace, GovernCluster, Precondition, PutEntry, RegisterStampKey, ReleaseNamespace, SubmitRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, Signed, StampKeyStatement, Statement};
-use confman_core::state::StateView as _;
 use confman_testing::builders::{
-    KEY, claim, cluster_id, initialise, key, nonce, path, request_id, reviewing, seconds, settings, sign, signing_key,
-    spec, stamp_key, subject, user, value, writing,
+    KEY, caller, claim, cluster_id, initialise, key, nonce, path, request_id, reviewing, reviewing_over_http, seconds,
+    settings, sign, signing_key, spec, stamp_key, subject, user, value, writing,
 };
 use confman_testing::world::World;
 
@@ -62,6 +62,27 @@ impl<'a> Step<'a> {
     pub(super) fn list(&self, name: &str) -> Vec<&'a str> {
         self.option(name)
             .map_or_else(Vec::new, |names| names.split(',').collect())
+    }
+
+    /// A time, given in seconds since the bootstrap.
+    pub(super) fn time(&self, name: &str) -> Option<Timestamp> {
+        self.option(name).map(|text| seconds(text.parse().expect("seconds")))
+    }
+
+    /// `aliases=LOGIN>PERSON,…`
+    pub(super) fn aliases(&self) -> BTreeMap<Principal, Principal> {
+        let pair = |text: &str| {
+            let (login, person) = text.split_once('>').expect("a login and a person");
+            (subject(login), subject(person))
+        };
+        self.list("aliases").into_iter().map(pair).collect()
+    }
+
+    pub(super) fn settings(&self) -> NamespaceSettings {
+        NamespaceSettings {
+            webhooks: self.webhooks(),
+            ..settings(self.governance())
+        }
     }
 
     /// `min=2 unreviewed publish=manual rollback=instant channels=http`, each where the line says it.
@@ -163,7 +184,7 @@ impl<'a> Step<'a> {
 
     fn initialise(&self, world: &World) -> Command {
         let days = i64::try_from(self.number("days").unwrap_or(90)).expect("a few days");
-        let not_after = confman_core::ids::Timestamp::from_millis(world.now.as_millis() + days * 86_400_000);
+        let not_after = Timestamp::from_millis(world.now.as_millis() + days * 86_400_000);
         let key = stamp_key(self.or("key", KEY), not_after);
         let floor = self.workflow().unwrap_or(Workflow::REVIEWED);
         let mut command = initialise(self.target, &self.list("admins"), floor, Some(key));
@@ -176,15 +197,10 @@ impl<'a> Step<'a> {
 
     /// The whole governance of the cluster: what the line does not give stays as it is.
     fn govern(&self, world: &World) -> Command {
-        let cluster = world.state.cluster().expect("memory is always readable");
-        let root = world.state.namespace(&NamespacePath::root());
-        let (cluster, root) = (cluster.expect("a cluster"), root.expect("memory is always readable"));
+        let (cluster, root) = (world.cluster(), world.namespace("/"));
         let present = ClusterGovernance::in_force(&cluster, &root.expect("it begins with a cluster"));
         let admins = self.list("admins");
-        let aliases = self.list("aliases").into_iter().map(|pair| {
-            let (login, person) = pair.split_once('>').expect("a login and a person");
-            (subject(login), subject(person))
-        });
+        let aliases = self.aliases();
         let governance = ClusterGovernance {
             root_admins: if admins.is_empty() {
                 present.root_admins
@@ -208,9 +224,7 @@ impl<'a> Step<'a> {
                 Some(_) | None => cluster.governance_stamp,
             },
             user: user(self.who),
-            time: self
-                .number("stamped")
-                .map_or(world.now, |time| seconds(i64::try_from(time).expect("a few seconds"))),
+            time: self.time("stamped").unwrap_or(world.now),
         };
         Command::GovernCluster(GovernCluster {
             governance,
@@ -232,7 +246,7 @@ impl<'a> Step<'a> {
     /// The key that the line names, for `days=` from now.
     pub(super) fn stamp_key(&self, world: &World) -> StampKey {
         let days = i64::try_from(self.number("days").unwrap_or(90)).expect("a few days");
-        let not_after = confman_core::ids::Timestamp::from_millis(world.now.as_millis() + days * 86_400_000);
+        let not_after = Timestamp::from_millis(world.now.as_millis() + days * 86_400_000);
         stamp_key(self.target, not_after)
     }
 
@@ -258,10 +272,7 @@ impl<'a> Step<'a> {
     }
 
     fn declare(&self, world: &World) -> Command {
-        let settings = NamespaceSettings {
-            webhooks: self.webhooks(),
-            ..settings(self.governance())
-        };
+        let settings = self.settings();
         let claim = self.claim();
         let mut statement = world.governance_statement(self.who, self.target, &claim.name, &settings.governance);
         statement.governance_digest = governance_digest(&settings);
@@ -271,9 +282,7 @@ impl<'a> Step<'a> {
             Some(other) => statement.previous = Some(Digest::of(other.as_bytes())),
             None => {}
         }
-        if let Some(time) = self.number("stamped") {
-            statement.time = seconds(i64::try_from(time).expect("a few seconds"));
-        }
+        statement.time = self.time("stamped").unwrap_or(world.now);
         Command::DeclareNamespace(DeclareNamespace {
             claim,
             path: path(self.target),
@@ -304,16 +313,22 @@ impl<'a> Step<'a> {
 
     fn review(&self, world: &World, decision: Decision) -> Command {
         let verdict = self.verdict_on(world);
-        if self.has("http") {
-            return self.authenticated_review(world, decision, verdict);
-        }
-        let stamped_for = self.or("stamp-of", self.target);
+        let over_http = self.has("http");
+        let stamped_for = if over_http {
+            self.target
+        } else {
+            self.or("stamp-of", self.target)
+        };
         let mut statement = world.review_statement(self.who, stamped_for, decision);
         if let Some(other) = self.option("digest") {
             statement.digest = Digest::of(other.as_bytes());
         }
         statement.comment = self.option("saying").map(str::to_owned);
-        let mut command = reviewing(self.target, self.signed(statement));
+        let mut command = if over_http {
+            reviewing_over_http(self.target, caller(self.who), &statement)
+        } else {
+            reviewing(self.target, self.signed(statement))
+        };
         if let Command::ApproveRequest(review) | Command::PublishApproved(review) = &mut command {
             review.verdict = verdict;
         }

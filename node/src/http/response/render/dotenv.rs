@@ -107,13 +107,10 @@ mod tests {
     use std::process::Command;
 
     use confman_core::value::ConfigValue;
+    use confman_testing::builders::key;
     use proptest::prelude::*;
 
     use super::*;
-
-    fn key(text: &str) -> ConfigKey {
-        ConfigKey::parse(text).expect("a key")
-    }
 
     fn text(text: &str) -> ConfigValue {
         ConfigValue::from_text(text).expect("small")
