@@ -17,7 +17,10 @@ pub mod publish;
 pub mod report;
 pub mod watches;
 
+use anyhow::Context as _;
+
 use self::http::Operation;
+use crate::harness::kubernetes::cache_folder;
 #[doc(hidden)]
 pub use crate::harness::people;
 
@@ -30,6 +33,13 @@ pub struct Work {
     pub keys: u64,
     /// Size of a value.
     pub value_bytes: usize,
+}
+
+/// On the disk of the home folder: the temporary folder is memory on some systems, and an fsync there costs nothing.
+pub fn scratch_folder() -> anyhow::Result<tempfile::TempDir> {
+    let parent = cache_folder()?.join("bench");
+    std::fs::create_dir_all(&parent).context("create the folder for the data")?;
+    tempfile::tempdir_in(parent).context("create a folder for the data")
 }
 
 /// Key number `sequence` of `keys` keys; consecutive operations touch different keys.

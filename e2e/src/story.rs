@@ -18,11 +18,12 @@ mod teams;
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::harness::console::Console;
+use crate::harness::console::{Console, Look};
 use crate::harness::images::{self, Replacement};
-use crate::harness::kubectl::Kubectl;
+use crate::harness::kubectl::{Kubectl, is_true};
 use crate::harness::kubernetes::Kubernetes;
 use anyhow::Context as _;
+use serde_json::Value;
 
 pub use crate::harness::kubernetes::{INSTALL, NAMESPACE, SYSTEM};
 pub use day_two::change_while_it_is_read;
@@ -115,6 +116,29 @@ impl<'a> Stage<'a> {
         }
         self.published.push((value.to_owned(), version));
         Ok(())
+    }
+
+    /// Runs `kubectl` as the admin, and shows the command and its output.
+    fn admin(&self, arguments: &[&str]) -> anyhow::Result<String> {
+        self.kubectl.run(self.console, None, arguments)
+    }
+
+    /// Waits until `look` finds something in an object of the samples' Kubernetes namespace.
+    fn wait_for<T>(
+        &self,
+        kind: &str,
+        name: &str,
+        look: impl Fn(&Value) -> anyhow::Result<Look<T>>,
+    ) -> anyhow::Result<T> {
+        let object = (NAMESPACE, kind, name);
+        self.kubectl.wait_for(self.console, object, PATIENCE, look)
+    }
+
+    /// Waits until `condition` of such an object is true, and returns the object.
+    fn await_condition(&self, kind: &str, name: &str, condition: &str) -> anyhow::Result<Value> {
+        self.wait_for(kind, name, |object| {
+            Ok(is_true(object, condition).map(|()| object.clone()))
+        })
     }
 
     /// Name of one of this run's requests that are made by hand.

@@ -1,10 +1,8 @@
 //! `large-state`: snapshots and a new member of a cluster with much state, while writes go on.
 
-use std::path::PathBuf;
-
-use anyhow::Context as _;
 use clap::Parser;
 use confman_e2e::load::large_state::measure;
+use confman_e2e::load::scratch_folder;
 
 /// Starts three nodes on the loopback address, and fails when a goal is missed.
 #[derive(Debug, Parser)]
@@ -20,11 +18,7 @@ struct Arguments {
 #[tokio::main(worker_threads = 2)]
 async fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
-    // On the disk of the home folder: the temporary folder is memory on some systems, and an fsync there costs nothing.
-    let home = std::env::var_os("HOME").map(PathBuf::from).context("HOME is not set")?;
-    let parent = home.join(".cache/confman/bench");
-    std::fs::create_dir_all(&parent).context("create the folder for the data")?;
-    let folder = tempfile::tempdir_in(parent).context("create a folder for the data")?;
+    let folder = scratch_folder()?;
     let found = measure(arguments.mib << 20, arguments.rate, folder.path(), say).await?;
     say(&found.to_string());
     found.verdict()

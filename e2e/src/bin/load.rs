@@ -4,12 +4,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
-use confman_api::internal::Identity;
 use confman_e2e::harness::nodes;
-use confman_e2e::harness::processes::beside_this_program;
 use confman_e2e::load::compare::{Findings, Load, STALE_READS, System, TASKS, Target};
 use confman_e2e::load::growth::{self, Growth};
-use confman_e2e::load::{bare, pages, report, watches};
+use confman_e2e::load::{bare, pages, report, scratch_folder, watches};
 
 /// Measures on the loopback address only, unless `confman --url` names another.
 #[derive(Debug, Parser)]
@@ -70,15 +68,9 @@ enum Command {
     },
 }
 
-fn main() -> anyhow::Result<()> {
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(2)
-        .enable_all()
-        .build()?;
-    runtime.block_on(run(Arguments::parse()))
-}
-
-async fn run(arguments: Arguments) -> anyhow::Result<()> {
+#[tokio::main(worker_threads = 2)]
+async fn main() -> anyhow::Result<()> {
+    let arguments = Arguments::parse();
     let folder = scratch_folder()?;
     let (name, load, tasks, systems) = match arguments.command {
         // This one is ended by a signal, and has nothing to clean up.
@@ -110,13 +102,13 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
             return arguments.report.map_or(Ok(()), |report| grown.write(&report));
         }
         Command::Watches { count, writes } => {
-            let options = node_options(folder.path())?;
+            let options = nodes::Options::new(folder.path(), 1)?;
             let measured = watches::measure(&options, usize::from(count), usize::from(writes)).await?;
             print(&measured.to_string());
             return Ok(());
         }
         Command::Pages { keys, limit } => {
-            let options = node_options(folder.path())?;
+            let options = nodes::Options::new(folder.path(), 1)?;
             let measured = pages::measure(&options, keys, usize::from(limit)).await?;
             print(&measured.to_string());
             return Ok(());
@@ -147,23 +139,6 @@ fn finish(name: &str, load: &Load, findings: &Findings, folder: Option<&Path>) -
     print(&format!("\n{markdown}"));
     let write = |folder| report::write(folder, name, &markdown, &found.to_json());
     folder.map_or(Ok(()), write)
-}
-
-/// On the disk of the home folder: the temporary folder is memory on some systems, and an fsync there costs nothing.
-fn scratch_folder() -> anyhow::Result<tempfile::TempDir> {
-    let home = std::env::var_os("HOME").map(PathBuf::from).context("HOME is not set")?;
-    let parent = home.join(".cache/confman/bench");
-    std::fs::create_dir_all(&parent).context("create the folder for the data")?;
-    tempfile::tempdir_in(parent).context("create a folder for the data")
-}
-
-fn node_options(folder: &Path) -> anyhow::Result<nodes::Options> {
-    Ok(nodes::Options {
-        program: beside_this_program("confman-node")?,
-        folder: folder.to_owned(),
-        nodes: 1,
-        identity: Identity::default(),
-    })
 }
 
 #[expect(clippy::print_stdout, reason = "the table is what the tool is for")]

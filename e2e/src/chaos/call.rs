@@ -6,9 +6,9 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::history::{Action, Live, Outcome};
-use crate::harness::http::Connection;
 #[doc(hidden)]
 pub use crate::harness::http::get;
+use crate::harness::http::{self, Connection};
 
 /// A version as a client remembers it, to name it in `If-Match`.
 #[derive(Clone, Debug)]
@@ -140,10 +140,7 @@ fn kind_of(problem: &Value) -> String {
 pub async fn post(address: &str, api_key: &str, path: &str, body: &str) -> anyhow::Result<u16> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;
-        let length = body.len();
-        let request = format!(
-            "POST {path} HTTP/1.1\r\nhost: confman\r\nx-api-key: {api_key}\r\ncontent-type: application/json\r\ncontent-length: {length}\r\n\r\n{body}"
-        );
+        let request = http::post(path, &format!("x-api-key: {api_key}"), &body);
         let (status, _) = connection.send(request.as_bytes()).await?;
         Ok(status)
     };

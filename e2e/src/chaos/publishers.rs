@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use super::call;
 use super::cluster::Cluster;
 use super::random::Random;
-use crate::harness::http::Connection;
+use crate::harness::http::{Connection, post};
 use crate::harness::people::People;
 
 /// Where their keys are.
@@ -129,12 +129,7 @@ impl Publisher {
     /// Posts in the name of a person, to some node; the answer, if it was done.
     async fn ask(&mut self, person: usize, path: &str, body: &Value) -> Option<Value> {
         let address = &self.nodes[self.random.index(self.nodes.len())];
-        let (token, body) = (&self.tokens[person], body.to_string());
-        let length = body.len();
-        let request = format!(
-            "POST {path} HTTP/1.1\r\nhost: confman\r\nauthorization: Bearer {token}\r\ncontent-type: \
-             application/json\r\ncontent-length: {length}\r\n\r\n{body}"
-        );
+        let request = post(path, &format!("authorization: Bearer {}", self.tokens[person]), body);
         let exchange = async {
             let mut connection = Connection::open(address).await.ok()?;
             let (status, answer) = connection.send(request.as_bytes()).await.ok()?;

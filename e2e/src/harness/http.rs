@@ -78,6 +78,16 @@ impl Connection {
     }
 }
 
+/// A request that posts the JSON `body`, with `credential` as its header line.
+pub(crate) fn post(path: &str, credential: &str, body: &impl ToString) -> String {
+    let body = body.to_string();
+    let length = body.len();
+    format!(
+        "POST {path} HTTP/1.1\r\nhost: confman\r\n{credential}\r\ncontent-type: application/json\r\ncontent-length: \
+         {length}\r\n\r\n{body}"
+    )
+}
+
 /// Gets `path` of the node at `address`, with its whole answer; fails unless it is 200.
 pub async fn get(address: &str, api_key: &str, path: &str) -> anyhow::Result<Value> {
     let exchange = async {

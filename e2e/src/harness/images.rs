@@ -48,10 +48,7 @@ pub type Replacement = (String, String);
 pub fn tagged(reference: &str, program: &Path) -> anyhow::Result<String> {
     let bytes = fs::read(program).with_context(|| format!("read {}", program.display()))?;
     let digest = Sha256::digest(&bytes);
-    let short = digest
-        .iter()
-        .take(6)
-        .fold(String::new(), |text, byte| format!("{text}{byte:02x}"));
+    let short = hex::encode(&digest[..6]);
     Ok(format!("{reference}-{short}"))
 }
 

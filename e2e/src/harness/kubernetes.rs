@@ -110,6 +110,12 @@ impl Kubernetes {
 
     /// The same without starting anything.
     pub fn known(origin: Origin, name: &str) -> anyhow::Result<Self> {
+        let impersonating = |kubeconfig| Kubectl {
+            program: PathBuf::from("kubectl"),
+            kubeconfig,
+            identity: Identity::Impersonation,
+            variables: Vec::new(),
+        };
         let kubectl = match origin {
             Origin::Local => Kubectl {
                 program: cache_folder()?.join("kube/bin/kubectl"),
@@ -117,18 +123,8 @@ impl Kubernetes {
                 identity: Identity::Context,
                 variables: Vec::new(),
             },
-            Origin::Kind => Kubectl {
-                program: PathBuf::from("kubectl"),
-                kubeconfig: Some(folder(origin, name)?.join("kubeconfig")),
-                identity: Identity::Impersonation,
-                variables: Vec::new(),
-            },
-            Origin::Current => Kubectl {
-                program: PathBuf::from("kubectl"),
-                kubeconfig: None,
-                identity: Identity::Impersonation,
-                variables: Vec::new(),
-            },
+            Origin::Kind => impersonating(Some(folder(origin, name)?.join("kubeconfig"))),
+            Origin::Current => impersonating(None),
         };
         Ok(Self {
             origin,
@@ -287,7 +283,7 @@ fn folder(origin: Origin, name: &str) -> anyhow::Result<PathBuf> {
 }
 
 /// Where builds and clusters live.
-fn cache_folder() -> anyhow::Result<PathBuf> {
+pub(crate) fn cache_folder() -> anyhow::Result<PathBuf> {
     let home = std::env::var_os("HOME").context("HOME is not set")?;
     Ok(PathBuf::from(home).join(".cache/confman"))
 }

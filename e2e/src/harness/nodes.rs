@@ -2,7 +2,7 @@
 
 mod foundation;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,7 @@ use confman_api::internal::{Identity, Initialise, MemberRole};
 use self::foundation::SERVICE_ACCOUNTS;
 pub(crate) use self::foundation::{Addresses, Foundation};
 use crate::harness::http::Connection;
-use crate::harness::processes::{Process, free_ports};
+use crate::harness::processes::{Process, beside_this_program, free_ports};
 
 /// How long a node may take to answer, and a cluster to find its leader.
 const START_TIMEOUT: Duration = Duration::from_mins(1);
@@ -33,6 +33,18 @@ pub struct Options {
     pub nodes: usize,
     /// Who can log in besides the API keys.
     pub identity: Identity,
+}
+
+impl Options {
+    /// So many nodes of this build below `folder`, which know API keys only.
+    pub fn new(folder: &Path, nodes: usize) -> anyhow::Result<Self> {
+        Ok(Self {
+            program: beside_this_program("confman-node")?,
+            folder: folder.to_owned(),
+            nodes,
+            identity: Identity::default(),
+        })
+    }
 }
 
 /// Running nodes; dropping them ends the processes.
@@ -111,27 +123,19 @@ impl LocalNodes {
     /// Kills a node, takes everything away that it has, and starts it again.
     pub fn empty(&mut self, ordinal: usize) -> anyhow::Result<()> {
         let name = name_of(ordinal);
-        let (node, command) = self
-            .nodes
-            .get_mut(ordinal)
-            .zip(self.commands.get_mut(ordinal))
-            .context("no such node")?;
+        let node = self.nodes.get_mut(ordinal).context("no such node")?;
         node.end();
         std::fs::remove_dir_all(self.folder.join(&name).join("data")).context("empty the volume")?;
-        *node = Process::start(&name, command, &self.folder)?;
+        *node = Process::start(&name, &mut self.commands[ordinal], &self.folder)?;
         Ok(())
     }
 
     /// Kills a node and starts it again; how long it takes until it can answer as the whole cluster does.
     pub async fn restart(&mut self, ordinal: usize) -> anyhow::Result<Duration> {
-        let (node, command) = self
-            .nodes
-            .get_mut(ordinal)
-            .zip(self.commands.get_mut(ordinal))
-            .context("no such node")?;
+        let node = self.nodes.get_mut(ordinal).context("no such node")?;
         node.end();
         let started = Instant::now();
-        *node = Process::start(&name_of(ordinal), command, &self.folder)?;
+        *node = Process::start(&name_of(ordinal), &mut self.commands[ordinal], &self.folder)?;
         while let Err(error) = is_ready(&self.http[ordinal]).await {
             node.expect_running()?;
             let waited = started.elapsed();

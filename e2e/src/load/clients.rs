@@ -2,7 +2,7 @@
 
 use anyhow::Context as _;
 
-use super::compare::{FILLERS, Load, Target};
+use super::compare::{FILLERS, Load, Target, filling};
 use super::drive::drive;
 use super::ground::{self, WRITTEN};
 use super::http::{Calls, ConfmanClient, Operation};
@@ -32,7 +32,7 @@ pub(super) async fn fill(load: &Load, writes: u64, target: &Target<'_>) -> anyho
     ground::lay(first, target.api_key).await?;
     let work = load.work(Operation::Put);
     let fillers = open(target, FILLERS.min(MOST_FILLING_BYTES / work.value_bytes), work).await?;
-    let filled = drive(load.filling(writes), fillers, 0).await.context("fill Confman")?;
+    let filled = drive(filling(writes), fillers, 0).await.context("fill Confman")?;
     let why = filled.first_failure.as_deref().unwrap_or("the time is over");
     anyhow::ensure!(
         filled.operations == writes,

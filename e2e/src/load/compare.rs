@@ -16,7 +16,7 @@ use super::report::{self, Memory, Report, Row};
 use super::{Work, bare};
 use crate::harness::nodes::{self, LocalNodes};
 use crate::harness::people::{AUTHOR, People, REVIEWER};
-use crate::harness::processes::{Process, Resident, beside_this_program};
+use crate::harness::processes::{Process, Resident};
 
 const WARM_UP: Duration = Duration::from_secs(1);
 const MOST_OPERATIONS: u64 = 5_000_000;
@@ -112,21 +112,15 @@ impl Load {
         }
     }
 
-    /// Writes one key after the other, `writes` times in all.
-    pub(super) fn filling(&self, writes: u64) -> Plan {
-        Plan {
-            warm_up: Duration::ZERO,
-            duration: Duration::from_hours(2),
-            most_operations: writes,
-            rate: None,
-            ..self.plan(FILLERS)
-        }
-    }
-
     fn clients(&self, usual: &'static [u16]) -> impl Iterator<Item = usize> {
         let chosen: &[u16] = if self.clients.is_empty() { usual } else { &self.clients };
         chosen.iter().copied().map(usize::from)
     }
+}
+
+/// Writes one key after the other, `writes` times in all.
+pub(super) fn filling(writes: u64) -> Plan {
+    Plan::counted(FILLERS, writes, Duration::from_hours(2))
 }
 
 /// Running nodes, and who may do what there.
@@ -201,10 +195,8 @@ impl Findings {
     async fn measure_own(&mut self, load: &Load, tasks: &[Task], folder: &Path) -> anyhow::Result<()> {
         let people = People::new();
         let options = nodes::Options {
-            program: beside_this_program("confman-node")?,
-            folder: folder.to_owned(),
-            nodes: usize::from(load.nodes),
             identity: people.identity()?,
+            ..nodes::Options::new(folder, usize::from(load.nodes))?
         };
         let cluster = LocalNodes::start(&options).await?;
         let target = Target {
@@ -271,7 +263,7 @@ impl Findings {
             spread(clients, nodes).into_iter().enumerate().map(connect).collect()
         };
         let fillers = open(FILLERS, Operation::Put);
-        drive(load.filling(load.keys), fillers, 0).await.context("fill etcd")?;
+        drive(filling(load.keys), fillers, 0).await.context("fill etcd")?;
         for task in tasks.iter().copied() {
             let Task::Each(operation, name, usual) = task else {
                 continue;

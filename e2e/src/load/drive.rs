@@ -26,6 +26,19 @@ pub struct Plan {
     pub rate: Option<u32>,
 }
 
+impl Plan {
+    /// So many operations in a closed loop without a warm-up, within `duration`.
+    pub(super) fn counted(clients: usize, most_operations: u64, duration: Duration) -> Self {
+        Self {
+            clients,
+            warm_up: Duration::ZERO,
+            duration,
+            most_operations,
+            rate: None,
+        }
+    }
+}
+
 /// What came of one plan.
 #[derive(Clone, Debug)]
 pub struct Measured {
@@ -195,13 +208,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_loop_ends_at_its_count_and_tells_failures_from_successes() -> anyhow::Result<()> {
-        let plan = Plan {
-            clients: 2,
-            warm_up: Duration::ZERO,
-            duration: Duration::from_mins(1),
-            most_operations: 300,
-            rate: None,
-        };
+        let plan = Plan::counted(2, 300, Duration::from_mins(1));
         let measured = drive(plan, vec![EveryThirdFails, EveryThirdFails], 0).await?;
         assert_eq!((measured.operations, measured.failures), (200, 100));
         assert_eq!(measured.first_failure.as_deref(), Some("three"));
@@ -220,11 +227,8 @@ mod tests {
     #[tokio::test]
     async fn at_a_fixed_rate_what_waits_for_a_slow_server_counts_as_slow() -> anyhow::Result<()> {
         let plan = Plan {
-            clients: 1,
-            warm_up: Duration::ZERO,
-            duration: Duration::from_mins(1),
-            most_operations: 10,
             rate: Some(1_000),
+            ..Plan::counted(1, 10, Duration::from_mins(1))
         };
         let measured = drive(plan, vec![Slow], 0).await?;
         assert_eq!(measured.operations, 10);

@@ -1,9 +1,9 @@
 //! Where the load writes: a namespace whose schema judges every value, and one whose changes a person must approve.
 
 use anyhow::Context as _;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::harness::http::Connection;
+use crate::harness::http::{Connection, post};
 
 /// Where values are written directly; every one is judged by a schema.
 pub const WRITTEN: &str = "/bench";
@@ -24,16 +24,6 @@ pub async fn lay(address: &str, api_key: &str) -> anyhow::Result<()> {
         anyhow::ensure!(is_there, "create {path}: {status}: {}", String::from_utf8_lossy(answer));
     }
     Ok(())
-}
-
-/// A request that posts `body`, with `credential` as its header line.
-pub(super) fn post(path: &str, credential: &str, body: &Value) -> String {
-    let body = body.to_string();
-    let length = body.len();
-    format!(
-        "POST {path} HTTP/1.1\r\nhost: confman\r\n{credential}\r\ncontent-type: application/json\r\ncontent-length: \
-         {length}\r\n\r\n{body}"
-    )
 }
 
 /// Sends what [`post`] made and reads the answer, which must have `expected` as its status.

@@ -13,7 +13,7 @@ use super::etcd;
 use super::http::Operation;
 use super::{plot, report};
 use crate::harness::nodes::{self, LocalNodes};
-use crate::harness::processes::{Process, beside_this_program};
+use crate::harness::processes::Process;
 
 /// Clients of each load. Fewer would wait for the disk, more for each other.
 const CLIENTS: u16 = 64;
@@ -151,12 +151,7 @@ pub async fn measure(growth: &Growth, folder: &Path, say: fn(&str)) -> anyhow::R
 
 async fn measure_one(size: Size, seconds: u64, folder: &Path, say: fn(&str)) -> anyhow::Result<Point> {
     let folder = tempfile::tempdir_in(folder).context("create a folder for the nodes")?;
-    let options = nodes::Options {
-        program: beside_this_program("confman-node")?,
-        folder: folder.path().to_owned(),
-        nodes: usize::from(size.nodes),
-        identity: confman_api::internal::Identity::default(),
-    };
+    let options = nodes::Options::new(folder.path(), usize::from(size.nodes))?;
     let mut cluster = LocalNodes::start(&options).await?;
     let load = Load {
         clients: Vec::new(),

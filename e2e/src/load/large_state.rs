@@ -7,14 +7,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use confman_api::cluster::ClusterStatusView;
-use confman_api::internal::{Identity, MemberRole};
+use confman_api::internal::MemberRole;
 
 use super::Work;
 use super::drive::{Client, Measured, Plan, drive};
 use super::http::{Calls, ConfmanClient, Operation};
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options};
-use crate::harness::processes::beside_this_program;
 
 /// Bytes of each value that fills the state.
 const VALUE_BYTES: usize = 256 << 10;
@@ -59,13 +58,7 @@ pub struct Found {
 /// # Errors
 /// If a node fails, or the new member does not come.
 pub async fn measure(bytes: u64, rate: u32, folder: &std::path::Path, say: fn(&str)) -> anyhow::Result<Found> {
-    let options = Options {
-        program: beside_this_program("confman-node")?,
-        folder: folder.to_owned(),
-        nodes: 3,
-        identity: Identity::default(),
-    };
-    let mut nodes = LocalNodes::start(&options).await?;
+    let mut nodes = LocalNodes::start(&Options::new(folder, 3)?).await?;
     let began = Instant::now();
     fill(&nodes, bytes).await.context("fill the state")?;
     let before = status(&nodes, 0).await?;
@@ -189,13 +182,7 @@ async fn fill(nodes: &LocalNodes, bytes: u64) -> anyhow::Result<()> {
                 api_key: nodes.api_key.clone(),
             });
         }
-        let plan = Plan {
-            clients: WRITERS,
-            warm_up: Duration::ZERO,
-            duration: PATIENCE,
-            most_operations: 128,
-            rate: None,
-        };
+        let plan = Plan::counted(WRITERS, 128, PATIENCE);
         let filled = drive(plan, clients, written).await?;
         let failure = filled.first_failure.unwrap_or_default();
         anyhow::ensure!(filled.failures == 0, "{} writes failed: {failure}", filled.failures);
@@ -230,11 +217,8 @@ async fn beside_writes<T>(
                 clients.push(ConfmanClient::open(address, Calls::new(api_key, "/", WORK)).await?);
             }
             let plan = Plan {
-                clients: CLIENTS,
-                warm_up: Duration::ZERO,
-                duration: ROUND,
-                most_operations: u64::MAX,
                 rate: Some(*rate),
+                ..Plan::counted(CLIENTS, u64::MAX, ROUND)
             };
             let round = drive(plan, clients, sequence).await?;
             sequence += round.operations + round.failures;

@@ -96,14 +96,7 @@ async fn fill(address: &str, api_key: &str, keys: u64) -> anyhow::Result<()> {
     for _ in 0..WRITERS {
         clients.push(ConfmanClient::open(address, Calls::new(api_key, "/", work)).await?);
     }
-    let plan = Plan {
-        clients: WRITERS,
-        warm_up: Duration::ZERO,
-        duration: PATIENCE,
-        most_operations: keys,
-        rate: None,
-    };
-    let filled = drive(plan, clients, 0).await?;
+    let filled = drive(Plan::counted(WRITERS, keys, PATIENCE), clients, 0).await?;
     let first = filled.first_failure.unwrap_or_default();
     anyhow::ensure!(
         filled.operations == keys,

@@ -4,8 +4,8 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::drive::Client;
-use super::ground::{REVIEWED, ask, post};
-use crate::harness::http::Connection;
+use super::ground::{REVIEWED, ask};
+use crate::harness::http::{Connection, post};
 
 /// Two people who work on one key, which is theirs alone: nobody else's change supersedes theirs.
 #[derive(Debug)]

@@ -19,7 +19,7 @@ pub(super) fn remove_and_install_again(stage: &mut Stage<'_>) -> anyhow::Result<
     }
     let was_stopped = stage.kubernetes.without_api_server(stage.console, OUTAGE)?;
     let kept = ["get", "confmanclusters,confignamespaces,publishrequests"];
-    stage.kubectl.run(stage.console, None, &kept)?;
+    stage.admin(&kept)?;
     install_operator(stage)?;
     let reads = counted(stage)?.answered_since(before)?;
     let whose = if was_stopped {

@@ -4,8 +4,8 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::reading::counted;
-use super::{CLUSTER, NAMESPACE, PATIENCE, Stage};
-use crate::harness::kubectl::{is_true, text_at};
+use super::{CLUSTER, NAMESPACE, Stage};
+use crate::harness::kubectl::text_at;
 
 /// Changes settings, then the number of nodes to five and back, while every read is answered.
 ///
@@ -13,11 +13,10 @@ use crate::harness::kubectl::{is_true, text_at};
 /// When a change is not carried out, a pod was replaced in vain or not at all, or a read was not answered.
 pub fn change_while_it_is_read(stage: &Stage<'_>) -> anyhow::Result<String> {
     let before = counted(stage)?;
-    let (console, kubectl) = (stage.console, &stage.kubectl);
     let old = uids(stage, 3)?;
     let settings = r#"{"spec": {"limits": {"loginFailures": 20}}}"#;
     let patch = ["patch", "confmancluster", CLUSTER, "--type=merge", "-p", settings];
-    kubectl.run(console, None, &patch)?;
+    stage.admin(&patch)?;
     await_members(stage, 3)?;
     let new = uids(stage, 3)?;
     let is_replaced = old.iter().zip(&new).all(|(old, new)| old != new);
@@ -26,7 +25,7 @@ pub fn change_while_it_is_read(stage: &Stage<'_>) -> anyhow::Result<String> {
 
     for count in [5, 3] {
         let replicas = format!("--replicas={count}");
-        kubectl.run(console, None, &["scale", "confmancluster", CLUSTER, &replicas])?;
+        stage.admin(&["scale", "confmancluster", CLUSTER, &replicas])?;
         await_members(stage, count)?;
     }
     anyhow::ensure!(
@@ -42,9 +41,7 @@ pub fn change_while_it_is_read(stage: &Stage<'_>) -> anyhow::Result<String> {
 
 /// Waits until the cluster is ready as it should be, with `count` members.
 pub(super) fn await_members(stage: &Stage<'_>, count: usize) -> anyhow::Result<()> {
-    let cluster = (NAMESPACE, "confmancluster", CLUSTER);
-    let ready = |object: &Value| Ok(is_true(object, "Ready").map(|()| object.clone()));
-    let found = stage.kubectl.wait_for(stage.console, cluster, PATIENCE, ready)?;
+    let found = stage.await_condition("confmancluster", CLUSTER, "Ready")?;
     let members = found.pointer("/status/members").and_then(Value::as_array);
     let members = members.map_or(0, Vec::len);
     anyhow::ensure!(members == count, "{members} members instead of {count}");

@@ -5,9 +5,9 @@ use std::time::Instant;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::install::leader;
+use super::install::await_leader;
 use super::reading::counted;
-use super::{CLUSTER, NAMESPACE, PATIENCE, Stage};
+use super::{CLUSTER, NAMESPACE, Stage};
 use crate::harness::console::{Look, seconds};
 use crate::harness::kubectl::{is_true, text_at};
 
@@ -15,25 +15,15 @@ use crate::harness::kubectl::{is_true, text_at};
 pub(super) fn delete_leader(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let before = counted(stage)?;
     let old = stage.leader.clone();
-    let (console, kubectl) = (stage.console, &stage.kubectl);
-    let pod = kubectl.get(NAMESPACE, "pod", &old)?;
+    let pod = stage.kubectl.get(NAMESPACE, "pod", &old)?;
     let uid = text_at(&pod.context("the leader's pod is not there")?, "/metadata/uid").to_owned();
     let deleted = Instant::now();
-    kubectl.run(console, None, &["delete", "pod", &old, "--wait=false"])?;
+    stage.admin(&["delete", "pod", &old, "--wait=false"])?;
 
-    let cluster = (NAMESPACE, "confmancluster", CLUSTER);
-    let leads = kubectl.wait_for(console, cluster, PATIENCE, |object| {
-        Ok(match leader(object) {
-            Look::Found(name) if name == old => Look::NotYet(format!("the status still names {old}")),
-            Look::Found(name) => Look::Found(name),
-            Look::NotYet(why) => Look::NotYet(why),
-        })
-    })?;
+    let leads = await_leader(stage, Some(&old))?;
     let elected = deleted.elapsed();
-    kubectl.wait_for(console, (NAMESPACE, "pod", &old), PATIENCE, |pod| {
-        Ok(came_back(pod, &uid))
-    })?;
-    kubectl.wait_for(console, cluster, PATIENCE, |object| Ok(is_true(object, "Ready")))?;
+    stage.wait_for("pod", &old, |pod| Ok(came_back(pod, &uid)))?;
+    stage.await_condition("confmancluster", CLUSTER, "Ready")?;
     stage.leader = leads;
     let reads = counted(stage)?.answered_since(before)?;
     Ok(format!(

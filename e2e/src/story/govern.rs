@@ -1,9 +1,6 @@
 //! Rules are loosened by two: one admin asks, another one agrees.
 
-use serde_json::Value;
-
-use super::{CONFIG_NAMESPACE, NAMESPACE, PATIENCE, Stage};
-use crate::harness::kubectl::is_true;
+use super::{CONFIG_NAMESPACE, Stage};
 
 /// An admin of `/` beside whoever installs.
 const OTHER_ADMIN: &str = "platform";
@@ -23,10 +20,8 @@ pub fn loosen(stage: &Stage<'_>) -> anyhow::Result<String> {
         "-p",
         newcomer,
     ];
-    kubectl.run(console, None, &patch)?;
-    let object = (NAMESPACE, "confignamespace", CONFIG_NAMESPACE);
-    let waits = |object: &Value| Ok(is_true(object, "GovernancePending"));
-    kubectl.wait_for(console, object, PATIENCE, waits)?;
+    stage.admin(&patch)?;
+    stage.await_condition("confignamespace", CONFIG_NAMESPACE, "GovernancePending")?;
     let address = format!("namespace/{CONFIG_NAMESPACE}");
     let line = kubectl.typed(Some(OTHER_ADMIN), &["confman", "approve", &address]);
     let printed = kubectl.agree(console, &line)?;

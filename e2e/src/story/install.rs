@@ -5,13 +5,12 @@ use std::process::Command;
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use serde_json::Value;
 
 use super::{CLUSTER, NAMESPACE, PATIENCE, READER_KEY, SAMPLES, SYSTEM, Stage};
 use crate::harness::console::Look;
 use crate::harness::helm::{CONFMAN, Helm, KINDS, RELEASED};
 use crate::harness::images::{IMAGES, Replacement, pushed, subject, tagged};
-use crate::harness::kubectl::{is_true, text_at};
+use crate::harness::kubectl::text_at;
 use crate::harness::kubernetes::Origin;
 use crate::harness::processes::beside_this_program;
 
@@ -36,7 +35,7 @@ pub(super) fn load_images(stage: &mut Stage<'_>) -> anyhow::Result<String> {
         Origin::Current => {
             stage.replacements = pushed(|name| std::env::var(name).ok())?;
             let whoami = ["auth", "whoami", "-o", "jsonpath={.status.userInfo.username}"];
-            let installer = stage.kubectl.run(stage.console, None, &whoami)?;
+            let installer = stage.admin(&whoami)?;
             stage
                 .replacements
                 .push(("user:admin".to_owned(), subject(installer.trim())));
@@ -109,26 +108,23 @@ pub(super) fn declare(stage: &mut Stage<'_>) -> anyhow::Result<String> {
         }
     })?;
     await_ready(stage)?;
-    let cluster = (NAMESPACE, "confmancluster", CLUSTER);
-    stage.leader = kubectl.wait_for(console, cluster, PATIENCE, |object| Ok(leader(object)))?;
-    stage.kubectl.run(console, None, &["confman", "status"])?;
+    stage.leader = await_leader(stage, None)?;
+    stage.admin(&["confman", "status"])?;
     Ok(format!("three nodes are ready, {} leads", stage.leader))
 }
 
 /// Waits until the cluster serves and has every namespace of the samples.
 pub(super) fn await_ready(stage: &Stage<'_>) -> anyhow::Result<()> {
-    let namespaces = CONFIG_NAMESPACES.map(|name| (NAMESPACE, "confignamespace", name));
-    for object in [(NAMESPACE, "confmancluster", CLUSTER)].into_iter().chain(namespaces) {
-        let ready = |object: &Value| Ok(is_true(object, "Ready"));
-        stage.kubectl.wait_for(stage.console, object, PATIENCE, ready)?;
+    stage.await_condition("confmancluster", CLUSTER, "Ready")?;
+    for name in CONFIG_NAMESPACES {
+        stage.await_condition("confignamespace", name, "Ready")?;
     }
     Ok(())
 }
 
 /// The nodes get the digest of a new API key, the pod that reads gets the key; nobody else sees it.
 fn make_api_key(stage: &Stage<'_>) -> anyhow::Result<()> {
-    let kubectl = &stage.kubectl;
-    if kubectl.get(NAMESPACE, "secret", READER_KEY)?.is_some() {
+    if stage.kubectl.get(NAMESPACE, "secret", READER_KEY)?.is_some() {
         return Ok(());
     }
     stage.console.command("confman-node keys generate --environment demo");
@@ -145,7 +141,9 @@ fn make_api_key(stage: &Stage<'_>) -> anyhow::Result<()> {
         let path = folder.path().join(entry);
         std::fs::write(&path, content.trim()).with_context(|| format!("write {}", path.display()))?;
         let from_file = format!("--from-file={}", path.display());
-        kubectl.briefly(stage.console, &["create", "secret", "generic", secret, &from_file])?;
+        stage
+            .kubectl
+            .briefly(stage.console, &["create", "secret", "generic", secret, &from_file])?;
     }
     Ok(())
 }
@@ -158,10 +156,13 @@ pub(super) fn api_key(stage: &Stage<'_>) -> anyhow::Result<String> {
     String::from_utf8(bytes).context("an API key is text")
 }
 
-/// The pod that leads, as the operator sees it.
-pub(super) fn leader(cluster: &Value) -> Look<String> {
-    match text_at(cluster, "/status/leader") {
-        "" => Look::NotYet("no leader yet".to_owned()),
-        leader => Look::Found(leader.to_owned()),
-    }
+/// Waits until the operator sees a pod lead that is not `gone`.
+pub(super) fn await_leader(stage: &Stage<'_>, gone: Option<&str>) -> anyhow::Result<String> {
+    stage.wait_for("confmancluster", CLUSTER, |cluster| {
+        Ok(match text_at(cluster, "/status/leader") {
+            "" => Look::NotYet("no leader yet".to_owned()),
+            leader if Some(leader) == gone => Look::NotYet(format!("the status still names {leader}")),
+            leader => Look::Found(leader.to_owned()),
+        })
+    })
 }

@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::day_two::{await_members, uids};
-use super::install::{await_ready, install_operator, leader, load_images, node_image};
+use super::install::{await_leader, await_ready, install_operator, load_images, node_image};
 use super::reading::{await_value, counted};
 use super::{CLUSTER, NAMESPACE, PATIENCE, PLACE, SAMPLES, SYSTEM, Stage, Step};
 use crate::harness::console::Look;
@@ -63,20 +63,9 @@ pub const LIFECYCLE: &[Step] = &[
 
 fn lose_leader(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let before = counted(stage)?;
-    let (console, kubectl) = (stage.console, &stage.kubectl);
-    let killed = leading(stage)?;
-    kubectl.run(
-        console,
-        None,
-        &["delete", "pod", &killed, "--grace-period=0", "--force"],
-    )?;
-    let cluster = (NAMESPACE, "confmancluster", CLUSTER);
-    let next = kubectl.wait_for(console, cluster, PATIENCE, |object| {
-        Ok(match leader(object) {
-            Look::Found(name) if name == killed => Look::NotYet(format!("the status still names {killed}")),
-            found @ (Look::Found(_) | Look::NotYet(_)) => found,
-        })
-    })?;
+    let killed = await_leader(stage, None)?;
+    stage.admin(&["delete", "pod", &killed, "--grace-period=0", "--force"])?;
+    let next = await_leader(stage, Some(&killed))?;
     await_members(stage, 3)?;
     let after = counted(stage)?;
     anyhow::ensure!(
@@ -101,13 +90,11 @@ fn drain(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let [first, second] =
         [0, 1].map(|ordinal| format!("--pod-selector=statefulset.kubernetes.io/pod-name={CLUSTER}-{ordinal}"));
     let drain = ["drain", machine, "--delete-emptydir-data"];
-    kubectl.run(console, None, &[&drain[..], &[&first, "--timeout=2m"]].concat())?;
+    stage.admin(&[&drain[..], &[&first, "--timeout=2m"]].concat())?;
     let refusal = kubectl.refused(console, None, &[&drain[..], &[&second, "--timeout=3s"]].concat())?;
     anyhow::ensure!(refusal.contains("disruption budget"), "{refusal}");
-    kubectl.run(console, None, &["uncordon", machine])?;
-    kubectl.wait_for(console, (NAMESPACE, "pod", "demo-0"), PATIENCE, |pod| {
-        Ok(is_true(pod, "Ready"))
-    })?;
+    stage.admin(&["uncordon", machine])?;
+    stage.await_condition("pod", "demo-0", "Ready")?;
     await_members(stage, 3)?;
     let reads = counted(stage)?.answered_since(before)?;
     Ok(format!(
@@ -116,7 +103,7 @@ fn drain(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 }
 
 fn lose_volume(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    let leader = leading(stage)?;
+    let leader = await_leader(stage, None)?;
     let names = (0..3).map(|ordinal| format!("{CLUSTER}-{ordinal}"));
     let follower = names
         .into_iter()
@@ -124,15 +111,9 @@ fn lose_volume(stage: &mut Stage<'_>) -> anyhow::Result<String> {
         .context("there is no follower")?;
     let before = member(stage, &follower)?;
     let claim = format!("data-{follower}");
-    let (console, kubectl) = (stage.console, &stage.kubectl);
-    kubectl.run(
-        console,
-        None,
-        &["delete", "persistentvolumeclaim", &claim, "--wait=false"],
-    )?;
-    kubectl.run(console, None, &["delete", "pod", &follower])?;
-    let cluster = (NAMESPACE, "confmancluster", CLUSTER);
-    kubectl.wait_for(console, cluster, PATIENCE, |object| {
+    stage.admin(&["delete", "persistentvolumeclaim", &claim, "--wait=false"])?;
+    stage.admin(&["delete", "pod", &follower])?;
+    stage.wait_for("confmancluster", CLUSTER, |object| {
         Ok(match id(object, &follower) {
             Some(id) if id != before => is_true(object, "Ready"),
             _ => Look::NotYet(format!("{follower} is no new member yet")),
@@ -151,15 +132,19 @@ fn upgrade_operator(stage: &mut Stage<'_>) -> anyhow::Result<()> {
         .context("the story was not played on the last release")?;
     load_images(stage)?;
     install_operator(stage)?;
-    let (console, kubectl) = (stage.console, &stage.kubectl);
-    kubectl.wait_for(console, (SYSTEM, "lease", "confman-operator"), PATIENCE, |lease| {
-        let holder = text_at(lease, "/spec/holderIdentity");
-        Ok(if old.contains(holder) {
-            Look::NotYet("no new operator leads".to_owned())
-        } else {
-            Look::Found(())
-        })
-    })?;
+    stage.kubectl.wait_for(
+        stage.console,
+        (SYSTEM, "lease", "confman-operator"),
+        PATIENCE,
+        |lease| {
+            let holder = text_at(lease, "/spec/holderIdentity");
+            Ok(if old.contains(holder) {
+                Look::NotYet("no new operator leads".to_owned())
+            } else {
+                Look::Found(())
+            })
+        },
+    )?;
     await_members(stage, 3)
 }
 
@@ -174,7 +159,7 @@ fn upgrade(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let next = node_image(stage)?;
     let image = format!(r#"{{"spec": {{"image": "{next}"}}}}"#);
     let patch = ["patch", "confmancluster", CLUSTER, "--type=merge", "-p", &image];
-    stage.kubectl.run(stage.console, None, &patch)?;
+    stage.admin(&patch)?;
     await_members(stage, 3)?;
     let new = uids(stage, 3)?;
     anyhow::ensure!(
@@ -188,17 +173,14 @@ fn upgrade(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 }
 
 fn back_up(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    let (console, kubectl) = (stage.console, &stage.kubectl);
-    kubectl.run(console, None, &["apply", "-f", "e2e/src/story/backups.yaml"])?;
+    stage.admin(&["apply", "-f", "e2e/src/story/backups.yaml"])?;
     let backup = format!(r#"{{"spec": {{"backup": {{"destination": {}}}}}}}"#, place());
     let patch = ["patch", "confmancluster", CLUSTER, "--type=merge", "-p", &backup];
-    kubectl.run(console, None, &patch)?;
-    let cluster = (NAMESPACE, "confmancluster", CLUSTER);
-    kubectl.wait_for(console, cluster, PATIENCE, |object| {
-        Ok(is_true(object, "BackupSucceeded"))
-    })?;
+    stage.admin(&patch)?;
+    stage.await_condition("confmancluster", CLUSTER, "BackupSucceeded")?;
     await_members(stage, 3)?;
-    let object = kubectl
+    let object = stage
+        .kubectl
         .get(NAMESPACE, "confmancluster", CLUSTER)?
         .context("it is there")?;
     let said = condition(&object, "BackupSucceeded").context("it has the condition")?;
@@ -207,19 +189,18 @@ fn back_up(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 
 fn restore(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let (value, version) = stage.published.last().cloned().context("nothing was published")?;
-    let (console, kubectl) = (stage.console, &stage.kubectl);
     let everything = "publishrequests,confignamespaces,confmanclusters";
-    kubectl.run(console, None, &["delete", everything, "--all"])?;
+    stage.admin(&["delete", everything, "--all"])?;
     let volumes = [
         "delete",
         "persistentvolumeclaims",
         "-l",
         "app.kubernetes.io/name=confman",
     ];
-    kubectl.run(console, None, &volumes)?;
+    stage.admin(&volumes)?;
     // They would let the cluster of before be found again.
     let secrets = ["delete", "secret", "demo-ca", "demo-courier", "--ignore-not-found"];
-    kubectl.run(console, None, &secrets)?;
+    stage.admin(&secrets)?;
     // As on another Kubernetes: whoever signed stamps there does not sign here.
     for step in [
         "delete secret confman-stamp-keys",
@@ -227,7 +208,7 @@ fn restore(stage: &mut Stage<'_>) -> anyhow::Result<String> {
         "rollout status deployment confman-admission --timeout=2m",
     ] {
         let words: Vec<_> = ["-n", "confman-system"].into_iter().chain(step.split(' ')).collect();
-        kubectl.run(console, None, &words)?;
+        stage.admin(&words)?;
     }
 
     // The samples again, with one field more.
@@ -236,16 +217,16 @@ fn restore(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let manifest = std::fs::read_to_string(&nodes).with_context(|| format!("read {nodes}"))?;
     let restored = format!("{}\n  restoreFrom:\n    source: {}\n", manifest.trim_end(), place());
     std::fs::write(&nodes, restored).with_context(|| format!("write {nodes}"))?;
-    kubectl.briefly(console, &["apply", "-f", &samples])?;
+    stage.kubectl.briefly(stage.console, &["apply", "-f", &samples])?;
     await_ready(stage)?;
 
     await_value(stage, &value)?;
-    let history = kubectl.run(console, None, &["confman", "history", PLACE])?;
+    let history = stage.admin(&["confman", "history", PLACE])?;
     anyhow::ensure!(
         history.contains(&format!("{version} (live)")),
         "version {version} is not live"
     );
-    let verified = kubectl.run(console, None, &["confman", "audit", "payments", "--verify"])?;
+    let verified = stage.admin(&["confman", "audit", "payments", "--verify"])?;
     anyhow::ensure!(verified.contains("is whole"), "{verified}");
     Ok(format!("the pod reads {value} again, still version {version}"))
 }
@@ -253,13 +234,6 @@ fn restore(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 /// Where backups are, as the spec says it.
 fn place() -> String {
     format!(r#"{{"url": "file://{BACKUPS}", "claimName": "backups"}}"#)
-}
-
-fn leading(stage: &Stage<'_>) -> anyhow::Result<String> {
-    let cluster = (NAMESPACE, "confmancluster", CLUSTER);
-    stage
-        .kubectl
-        .wait_for(stage.console, cluster, PATIENCE, |object| Ok(leader(object)))
 }
 
 fn member(stage: &Stage<'_>, name: &str) -> anyhow::Result<String> {

@@ -39,8 +39,7 @@ pub(super) fn approve(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 
 /// Back to the first version, which becomes a new one.
 pub(super) fn roll_back(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    let kubectl = &stage.kubectl;
-    kubectl.run(stage.console, None, &["confman", "history", PLACE])?;
+    stage.admin(&["confman", "history", PLACE])?;
     let (value, version) = stage.published.first().cloned().context("nothing was published")?;
     let to = format!("--to-version={version}");
     let back = [
@@ -51,9 +50,9 @@ pub(super) fn roll_back(stage: &mut Stage<'_>) -> anyhow::Result<String> {
         "--reason",
         "The provider is not ready",
     ];
-    let request = plugin::requested(&kubectl.run(stage.console, Some(REQUESTER), &back)?)?;
+    let request = plugin::requested(&stage.kubectl.run(stage.console, Some(REQUESTER), &back)?)?;
     let version = plugin::approve(stage, APPROVER, &request)?;
-    let live = kubectl.run(stage.console, None, &["confman", "get", PLACE])?;
+    let live = stage.admin(&["confman", "get", PLACE])?;
     anyhow::ensure!(live.trim() == value, "{live:?} is live instead of {value:?}");
     stage.publish(&value, version)?;
     Ok(format!("{value} is live again, as version {version}"))
@@ -65,9 +64,8 @@ pub(super) fn audit(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let version = plugin::approve(stage, APPROVER, &request)?;
     stage.publish(LAST, version)?;
     await_value(stage, LAST)?;
-    let kubectl = &stage.kubectl;
-    kubectl.run(stage.console, None, &["confman", "audit", PLACE])?;
-    let printed = kubectl.quiet(&["confman", "audit", PLACE, "-o", "json"])?;
+    stage.admin(&["confman", "audit", PLACE])?;
+    let printed = stage.kubectl.quiet(&["confman", "audit", PLACE, "-o", "json"])?;
     let trail: Value = serde_json::from_str(&printed).context("read the audit trail")?;
     let events: Vec<_> = trail["items"].as_array().into_iter().flatten().rev().collect();
     for (value, version) in &stage.published {
@@ -85,7 +83,7 @@ pub(super) fn audit(stage: &mut Stage<'_>) -> anyhow::Result<String> {
             "version {version} has the events {actions:?}"
         );
     }
-    let verified = kubectl.run(stage.console, None, &["confman", "audit", CONFIG_NAMESPACE, "--verify"])?;
+    let verified = stage.admin(&["confman", "audit", CONFIG_NAMESPACE, "--verify"])?;
     anyhow::ensure!(verified.contains("is whole"), "{verified}");
     Ok(format!(
         "the pod reads {LAST}, and nothing was altered, dropped or moved"

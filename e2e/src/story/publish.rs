@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use serde_json::{Value, json};
 
-use super::{APPROVER, CONFIG_NAMESPACE, KEY, NAMESPACE, PATIENCE, REQUESTER, Stage};
+use super::{APPROVER, CONFIG_NAMESPACE, KEY, NAMESPACE, REQUESTER, Stage};
 use crate::harness::console::Look;
 use crate::harness::kubectl::text_at;
 
@@ -21,8 +21,8 @@ pub(super) fn by_hand(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     kubectl.run(console, Some(REQUESTER), &["apply", "-f", &path])?;
     let approves = review(APPROVER, &digest(stage, &name)?, "Checked with the provider");
     kubectl.run(console, Some(APPROVER), &approval(&name, &approves))?;
-    let object = kubectl.wait_for(console, (NAMESPACE, KIND, &name), PATIENCE, published)?;
-    kubectl.run(console, None, &["get", KIND, &name])?;
+    let object = stage.wait_for(KIND, &name, published)?;
+    stage.admin(&["get", KIND, &name])?;
     let requester = text_at(&object, "/spec/requestedBy/username");
     anyhow::ensure!(requester == REQUESTER, "admission wrote {requester:?} as the requester");
     let version = object.pointer("/status/publishedVersion").and_then(Value::as_u64);
@@ -50,14 +50,12 @@ pub(super) fn published(object: &Value) -> anyhow::Result<Look<Value>> {
 
 /// The digest of a request, once the cluster has accepted it.
 pub(super) fn digest(stage: &Stage<'_>, name: &str) -> anyhow::Result<String> {
-    stage
-        .kubectl
-        .wait_for(stage.console, (NAMESPACE, KIND, name), PATIENCE, |object| {
-            Ok(match text_at(object, "/status/digest") {
-                "" => Look::NotYet("not accepted by the cluster yet".to_owned()),
-                digest => Look::Found(digest.to_owned()),
-            })
+    stage.wait_for(KIND, name, |object| {
+        Ok(match text_at(object, "/status/digest") {
+            "" => Look::NotYet("not accepted by the cluster yet".to_owned()),
+            digest => Look::Found(digest.to_owned()),
         })
+    })
 }
 
 /// A request for one change of the story's key.

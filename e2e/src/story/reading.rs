@@ -3,9 +3,9 @@
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::{CLUSTER, KEY, NAMESPACE, PATH, PATIENCE, Stage};
+use super::{CLUSTER, KEY, PATH, PATIENCE, Stage};
 use crate::harness::console::Look;
-use crate::harness::kubectl::{is_true, text_at};
+use crate::harness::kubectl::text_at;
 
 /// The pod that reads in a loop; its manifest is beside this file.
 pub(super) const POD: &str = "reader";
@@ -13,11 +13,11 @@ const MANIFEST: &str = "e2e/src/story/reader.yaml";
 
 /// A pod reads the value; it goes on reading until the end of the story. One of an earlier run has counted other things.
 pub(super) fn read_from_pod(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    let kubectl = &stage.kubectl;
-    kubectl.quiet(&["delete", "pod", POD, "--ignore-not-found"])?;
-    kubectl.briefly(stage.console, &["apply", "-f", &stage.manifest(MANIFEST)?])?;
-    let pod = (NAMESPACE, "pod", POD);
-    kubectl.wait_for(stage.console, pod, PATIENCE, |pod| Ok(is_true(pod, "Ready")))?;
+    stage.kubectl.quiet(&["delete", "pod", POD, "--ignore-not-found"])?;
+    stage
+        .kubectl
+        .briefly(stage.console, &["apply", "-f", &stage.manifest(MANIFEST)?])?;
+    stage.await_condition("pod", POD, "Ready")?;
     let url = format!("http://{CLUSTER}:8080/api/v1/config{PATH}/{KEY}");
     let document = get(stage, &url)?;
     let (value, version) = stage.published.last().context("nothing was published")?;
@@ -31,9 +31,7 @@ pub(super) fn read_from_pod(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 
 /// One GET from inside the reader's pod, with the API key that its Secret gave it.
 fn get(stage: &Stage<'_>, url: &str) -> anyhow::Result<Value> {
-    let printed = stage
-        .kubectl
-        .run(stage.console, None, &["exec", POD, "--", "/reader", "get", url])?;
+    let printed = stage.admin(&["exec", POD, "--", "/reader", "get", url])?;
     serde_json::from_str(&printed).context("the answer is not JSON")
 }
 

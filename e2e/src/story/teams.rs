@@ -18,10 +18,9 @@ pub(super) fn inherit(stage: &mut Stage<'_>) -> anyhow::Result<String> {
         ("shop/log-level", "debug"),
         "We look for a mistake",
     )?;
-    let kubectl = &stage.kubectl;
-    kubectl.run(stage.console, None, &["confman", "get", "payments"])?;
+    stage.admin(&["confman", "get", "payments"])?;
     for (key, expected) in [("payments/log-level", "info"), ("shop/log-level", "debug")] {
-        let seen = kubectl.run(stage.console, None, &["confman", "get", key])?;
+        let seen = stage.admin(&["confman", "get", key])?;
         anyhow::ensure!(seen.trim() == expected, "{key} is {seen:?} instead of {expected:?}");
     }
     Ok("one value for all, and another one where a team has its own".to_owned())

@@ -52,13 +52,9 @@ fn charts_are_released_with_the_programs() -> anyhow::Result<()> {
 fn helm_finds_nothing_to_complain_about() -> anyhow::Result<()> {
     let helm = Helm::default();
     for (chart, values) in [(KINDS, None), (CONFMAN, None), (CONFMAN, Some(EVERYTHING))] {
-        let given: &[_] = if let Some(values) = values {
-            &["--values", values]
-        } else {
-            &[]
-        };
+        let given = values.map_or_else(Vec::new, |values| vec!["--values", values]);
         let lint = ["lint", "--strict", "--namespace", SYSTEM, chart];
-        let printed = helm.quiet(&[&lint, given].concat())?;
+        let printed = helm.quiet(&[&lint[..], &given].concat())?;
         anyhow::ensure!(!printed.contains("[WARNING]"), "{printed}");
     }
     Ok(())
@@ -193,19 +189,10 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     install(console, &helm, "confman-crds", KINDS, &[])?;
     // With this flag Helm does not read the defaults of new values.
     install(console, &helm, "confman", CONFMAN, &["--reuse-values"])?;
-    let create = [
-        "--reuse-values",
-        "--set",
-        "cluster.create=true,cluster.admins={ada,bob}",
-    ];
-    install(console, &helm, "confman", CONFMAN, &create)?;
-    install(
-        console,
-        &helm,
-        "confman",
-        CONFMAN,
-        &["--reuse-values", "--set", "cluster.spec.replicas=5"],
-    )?;
+    let set = |value| install(console, &helm, "confman", CONFMAN, &["--reuse-values", "--set", value]);
+    let create = "cluster.create=true,cluster.admins={ada,bob}";
+    set(create)?;
+    set("cluster.spec.replicas=5")?;
     let cluster = kubectl.get("confman", "confmancluster", "confman")?;
     let spec = &cluster.context("the chart creates a cluster")?["spec"];
     anyhow::ensure!(
@@ -214,13 +201,7 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     );
     let before = kept(kubectl)?;
     anyhow::ensure!(before.starts_with(&released), "an upgrade replaced what is to be kept");
-    install(
-        console,
-        &helm,
-        "confman",
-        CONFMAN,
-        &["--reuse-values", "--set", "cluster.create=false"],
-    )?;
+    set("cluster.create=false")?;
     install(console, &helm, "confman", CONFMAN, &["--values", EVERYTHING])?;
     anyhow::ensure!(kept(kubectl)? == before, "an upgrade replaced what is to be kept");
     let webhooks = kubectl.get("", "mutatingwebhookconfigurations", "confman-admission")?;
@@ -244,7 +225,7 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     uids(kubectl, &[("confman-demo", "confmancluster", "first")])?;
 
     install(console, &helm, "confman-crds", KINDS, &[])?;
-    install(console, &helm, "confman", CONFMAN, &create[1..])?;
+    install(console, &helm, "confman", CONFMAN, &["--set", create])?;
     anyhow::ensure!(kept(kubectl)? == before, "reinstalling replaced what is to be kept");
     Ok(())
 }

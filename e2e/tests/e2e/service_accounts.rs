@@ -5,13 +5,11 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use confman_api::internal::Identity;
 use confman_e2e::harness::console::Console;
 use confman_e2e::harness::http::Connection;
 use confman_e2e::harness::kubectl::{Kubectl, text_at};
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::nodes::{LocalNodes, Options};
-use confman_e2e::harness::processes::beside_this_program;
 use serde_json::{Value, json};
 
 /// Kubernetes namespace of the accounts.
@@ -50,13 +48,7 @@ async fn use_tokens(kubectl: &Kubectl) -> anyhow::Result<()> {
         kubectl.quiet(&["-n", APPS, "create", "serviceaccount", account])?;
     }
     let folder = tempfile::tempdir()?;
-    let nodes = LocalNodes::start(&Options {
-        program: beside_this_program("confman-node")?,
-        folder: folder.path().to_owned(),
-        nodes: 3,
-        identity: Identity::default(),
-    })
-    .await?;
+    let nodes = LocalNodes::start(&Options::new(folder.path(), 3)?).await?;
     let cluster = Cluster { kubectl, nodes: &nodes };
     cluster.give_roles().await?;
     cluster.trust_the_api_server().await?;

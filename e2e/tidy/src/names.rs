@@ -43,35 +43,24 @@ pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
 
 fn check_file(file: &TrackedFile) -> Vec<Finding> {
     let mut findings = Vec::new();
+    let mut report = |line, text: &str| findings.push(Finding::new(&file.path, line, text));
     let top = file.path.split('/').next().unwrap_or(&file.path);
     if !TOP.contains(&top) {
-        findings.push(Finding::new(
-            &file.path,
-            0,
-            "does not belong at the top of the repository",
-        ));
+        report(0, "does not belong at the top of the repository");
     }
     let stems = file.path.split('/').map(|part| part.split('.').next().unwrap_or(part));
     // `common.proto` is the conventional name for shared messages.
     if let Some(vague) = stems.into_iter().find(|stem| VAGUE.contains(stem) && !file.is("proto")) {
-        findings.push(Finding::new(
-            &file.path,
-            0,
-            format!("{vague:?} says nothing: name it after its job"),
-        ));
+        report(0, &format!("{vague:?} says nothing: name it after its job"));
     }
     if !file.is("rs") {
         return findings;
     }
     if file.name() == "mod.rs" {
-        findings.push(Finding::new(&file.path, 0, "use foo.rs beside foo/, not foo/mod.rs"));
+        report(0, "use foo.rs beside foo/, not foo/mod.rs");
     }
     if !file.text.starts_with("//! ") {
-        findings.push(Finding::new(
-            &file.path,
-            1,
-            "the first line says the file's job: `//! …`",
-        ));
+        report(1, "the first line says the file's job: `//! …`");
     }
     findings
 }

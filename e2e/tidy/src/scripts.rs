@@ -22,34 +22,23 @@ pub fn is_script(file: &TrackedFile) -> bool {
 
 fn check_script(file: &TrackedFile) -> Vec<Finding> {
     let mut findings = Vec::new();
+    let mut report = |line, text: &str| findings.push(Finding::new(&file.path, line, text));
     let mut lines = file.text.lines();
     if lines.next() != Some(SHEBANG) {
-        findings.push(Finding::new(
-            &file.path,
-            1,
-            format!("scripts are bash: begin with `{SHEBANG}`"),
-        ));
+        report(1, &format!("scripts are bash: begin with `{SHEBANG}`"));
     }
     if !lines.next().is_some_and(|line| line.starts_with("# ")) {
-        findings.push(Finding::new(
-            &file.path,
-            2,
-            "the second line says the script's job: `# …`",
-        ));
+        report(2, "the second line says the script's job: `# …`");
     }
     let first_command = file
         .text
         .lines()
         .find(|line| !line.is_empty() && !line.starts_with('#'));
     if first_command != Some(STRICT) {
-        findings.push(Finding::new(&file.path, 0, format!("the first command is `{STRICT}`")));
+        report(0, &format!("the first command is `{STRICT}`"));
     }
     if !file.executable {
-        findings.push(Finding::new(
-            &file.path,
-            0,
-            "git does not record it as executable: `git add --chmod=+x`",
-        ));
+        report(0, "git does not record it as executable: `git add --chmod=+x`");
     }
     findings
 }

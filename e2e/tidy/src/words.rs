@@ -42,22 +42,15 @@ pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
 fn check_file(file: &TrackedFile) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (number, line) in (1..).zip(file.text.lines()) {
+        let mut report = |text: &str| findings.push(Finding::new(&file.path, number, text));
         for word in UNFINISHED.into_iter().filter(|word| holds_word(line, word)) {
-            findings.push(Finding::new(
-                &file.path,
-                number,
-                format!("{word}: finish it, or write an issue"),
-            ));
+            report(&format!("{word}: finish it, or write an issue"));
         }
         for text in ELSEWHERE.into_iter().filter(|text| line.contains(text)) {
-            findings.push(Finding::new(
-                &file.path,
-                number,
-                format!("{text} is not for a repository"),
-            ));
+            report(&format!("{text} is not for a repository"));
         }
         if CONFLICT.iter().any(|marker| line.starts_with(marker)) {
-            findings.push(Finding::new(&file.path, number, "left over from a merge"));
+            report("left over from a merge");
         }
     }
     findings

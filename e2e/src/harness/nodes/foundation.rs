@@ -1,6 +1,5 @@
 //! What the nodes of one cluster share: its id, its authority, its token and its API keys.
 
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -145,14 +144,7 @@ fn watch_key(number: usize) -> String {
 fn make_key(folder: &Path, name: &str) -> anyhow::Result<String> {
     let random = || uuid::Uuid::new_v4().simple();
     let key = format!("confman_bench_{}{}", random(), random());
-    let digest = format!("sha256:{}", hex(&Sha256::digest(&key)));
+    let digest = format!("sha256:{}", hex::encode(Sha256::digest(&key)));
     std::fs::write(folder.join(name), digest).with_context(|| format!("write the key {name}"))?;
     Ok(key)
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
 }
