@@ -20,6 +20,14 @@ fn compiled(schema: &Value) -> Result<CompiledSchema, SchemaError> {
     CompiledSchema::compile(&schema.to_string())
 }
 
+/// Place and reason of the refusal; "accepted" if there is none.
+fn refusal(text: &str) -> (String, String) {
+    match CompiledSchema::compile(text) {
+        Ok(_) => (String::new(), "accepted".to_owned()),
+        Err(error) => (error.pointer.clone(), error.defect.to_string()),
+    }
+}
+
 /// The schemas, which must be acceptable.
 #[expect(
     clippy::needless_pass_by_value,

@@ -28,14 +28,15 @@ pub trait Invariant: Send {
     ///
     /// # Errors
     /// What is wrong.
-    fn see(&mut self, event: &Event) -> Result<(), String>;
+    fn see(&mut self, _event: &Event) -> Result<(), String> {
+        Ok(())
+    }
 
     /// Looks at the end of the run.
     ///
     /// # Errors
     /// What is wrong.
-    fn at_end(&mut self, ending: &Ending) -> Result<(), String> {
-        let _ = ending;
+    fn at_end(&mut self, _ending: &Ending) -> Result<(), String> {
         Ok(())
     }
 }

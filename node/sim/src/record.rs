@@ -20,6 +20,7 @@ pub struct Record {
     inner: Arc<Mutex<Inner>>,
 }
 
+#[derive(Default)]
 struct Inner {
     invariants: Vec<Box<dyn Invariant>>,
     violations: Vec<Violation>,
@@ -35,12 +36,8 @@ impl Record {
     pub fn new(prints: bool) -> Self {
         let inner = Inner {
             invariants: every_invariant(),
-            violations: Vec::new(),
-            counts: BTreeMap::new(),
-            faults: Vec::new(),
-            trace: DefaultHasher::new(),
             prints,
-            log: BTreeMap::new(),
+            ..Inner::default()
         };
         Self {
             inner: Arc::new(Mutex::new(inner)),

@@ -460,11 +460,9 @@ impl KeyWriter {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use confman_store_samples::path;
 
-    fn path(text: &str) -> NamespacePath {
-        NamespacePath::parse(text).expect("a path")
-    }
+    use super::*;
 
     #[test]
     fn keys_of_a_namespace_do_not_mix_with_those_of_its_neighbours() {

@@ -111,6 +111,10 @@ fn request() -> (RequestId, Digest) {
 }
 
 /// Calls the method of a public route; false for any other.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the test fails for a route that has no arm"
+)]
 async fn call(client: &Client, id: RouteId) -> bool {
     let (root, (namespace, key)) = (NamespacePath::root(), place());
     let (request, digest) = request();
@@ -172,26 +176,7 @@ async fn call(client: &Client, id: RouteId) -> bool {
         RouteId::OpenApi => drop(client.openapi().await),
         RouteId::Health => drop(client.health().await),
         RouteId::Ready => drop(client.readiness(false).await),
-        RouteId::Metrics
-        | RouteId::InternalStatus
-        | RouteId::Initialise
-        | RouteId::ChangeMembers
-        | RouteId::MoveLeader
-        | RouteId::BeginBackup
-        | RouteId::RegisterStampKey
-        | RouteId::StampKeys
-        | RouteId::DeclareNamespace
-        | RouteId::Namespaces
-        | RouteId::NamespaceStanding
-        | RouteId::GovernCluster
-        | RouteId::ClusterStanding
-        | RouteId::Projection
-        | RouteId::Follow
-        | RouteId::ReleaseNamespace
-        | RouteId::SubmitRequest
-        | RouteId::PublishRequests
-        | RouteId::PublishRequest
-        | RouteId::ActOnRequest => return false,
+        _ => return false,
     }
     true
 }

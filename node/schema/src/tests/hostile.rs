@@ -2,18 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use confman_core::schema::{MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS};
+use confman_core::schema::{MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS, Violation};
 use serde_json::{Map, Value, json};
 
-use super::{CompiledSchema, compiled, holding, key, object, places};
-
-/// Place and reason of the refusal; "accepted" if there is none.
-fn refusal(text: &str) -> (String, String) {
-    match CompiledSchema::compile(text) {
-        Ok(_) => (String::new(), "accepted".to_owned()),
-        Err(error) => (error.pointer.clone(), error.defect.to_string()),
-    }
-}
+use super::{Holding, compiled, holding, key, object, places, refusal};
 
 fn key_schema(schema: &Value) -> Value {
     json!({ "properties": { "a": schema } })
@@ -30,6 +22,11 @@ fn doubling(levels: usize, link: fn(Value) -> Value) -> Value {
         .collect();
     definitions.insert(format!("d{levels}"), json!({ "type": "string" }));
     json!({ "$defs": definitions, "properties": { "a": reference(0) } })
+}
+
+/// Violations of setting the key `a` in an empty namespace.
+fn judge_new(holding: &Holding, value: &Value) -> Vec<Violation> {
+    holding.judge(&object(&json!({})), &object(&json!({ "a": value })), &key("a"))
 }
 
 fn nested(levels: usize) -> Value {
@@ -155,8 +152,7 @@ fn a_recursive_schema_that_consumes_its_value_is_accepted_and_judges_the_deepest
     ] });
     let holding = holding([json!({ "properties": { "a": { "$ref": "#/$defs/rule" } }, "$defs": { "rule": rule } })]);
     let deepest = |innermost: Value| (0..60).fold(innermost, |inner, _| json!({ "not": inner }));
-    let before = object(&json!({}));
-    let judge = |value: Value| holding.judge(&before, &object(&json!({ "a": value })), &key("a"));
+    let judge = |value: Value| judge_new(&holding, &value);
     assert_eq!(judge(deepest(json!("leaf"))), []);
     assert_eq!(places(&judge(deepest(json!(1)))), [("/a", "oneOf")]);
 }
@@ -170,10 +166,7 @@ fn a_chain_of_a_thousand_definitions_compiles_and_judges_on_a_small_stack() -> R
     let worker = std::thread::Builder::new().stack_size(1024 * 1024);
     let judged = worker.spawn(move || {
         let value = (0..60).fold(json!(1), |inner, _| json!({ "x": inner }));
-        let holding = holding([schema]);
-        holding
-            .judge(&object(&json!({})), &object(&json!({ "a": value })), &key("a"))
-            .len()
+        judge_new(&holding([schema]), &value).len()
     })?;
     assert_eq!(judged.join().ok(), Some(0));
     Ok(())
@@ -190,10 +183,7 @@ fn the_longest_chain_at_every_level_of_the_deepest_value_fits_a_small_stack() ->
     let worker = std::thread::Builder::new().stack_size(2 * 1024 * 1024);
     let judged = worker.spawn(move || {
         let value = (0..60).fold(json!({ "x": { "x": true } }), |inner, _| json!({ "x": inner }));
-        let holding = holding([schema]);
-        holding
-            .judge(&object(&json!({})), &object(&json!({ "a": value })), &key("a"))
-            .len()
+        judge_new(&holding([schema]), &value).len()
     })?;
     assert_eq!(judged.join().ok(), Some(0));
     Ok(())
@@ -203,8 +193,8 @@ fn the_longest_chain_at_every_level_of_the_deepest_value_fits_a_small_stack() ->
 fn catastrophic_expressions_are_linear() {
     let start = Instant::now();
     let holding = holding([key_schema(&json!({ "pattern": "^(a+)+$", "format": "hostname" }))]);
-    let value = format!("{}!", "a".repeat(500_000));
-    let violations = holding.judge(&object(&json!({})), &object(&json!({ "a": value })), &key("a"));
+    let value = json!(format!("{}!", "a".repeat(500_000)));
+    let violations = judge_new(&holding, &value);
     assert_eq!(places(&violations), [("/a", "format"), ("/a", "pattern")]);
     assert!(start.elapsed() < Duration::from_secs(5), "took {:?}", start.elapsed());
 }
@@ -230,7 +220,7 @@ fn a_value_with_too_many_errors_gets_one_violation_that_says_so() {
     let each = json!({ "allOf": vec![json!({ "type": "string" }); 100] });
     let holding = holding([key_schema(&json!({ "items": each }))]);
     let value = json!(vec![1; 100_000]);
-    let violations = holding.judge(&object(&json!({})), &object(&json!({ "a": value })), &key("a"));
+    let violations = judge_new(&holding, &value);
     assert_eq!(places(&violations), [("", "too-large-for-schema")]);
     assert!(start.elapsed() < Duration::from_secs(5), "took {:?}", start.elapsed());
 }
@@ -240,7 +230,7 @@ fn alternatives_do_not_copy_a_large_value_once_for_each() {
     let alternatives = vec![json!({ "type": "object" }); 500];
     let holding = holding([key_schema(&json!({ "anyOf": alternatives }))]);
     let value = json!(vec!["x".repeat(1000); 1000]);
-    let violations = holding.judge(&object(&json!({})), &object(&json!({ "a": value })), &key("a"));
+    let violations = judge_new(&holding, &value);
     assert_eq!(places(&violations), [("", "too-large-for-schema")]);
 }
 

@@ -162,22 +162,15 @@ fn binding_a_schema_reports_live_values_and_open_requests_that_it_breaks() -> Re
         RequestId::parse("r3")?,
     );
     let (a, b, c) = (key("a"), key("b"), key("c"));
+    let asking = |request, key, value: Option<Value>| OpenChange {
+        request,
+        key,
+        held: value.as_ref().map(held),
+    };
     let open = [
-        OpenChange {
-            request: &deletes,
-            key: &a,
-            held: None,
-        },
-        OpenChange {
-            request: &breaks,
-            key: &b,
-            held: Some(held(&json!("text"))),
-        },
-        OpenChange {
-            request: &fits,
-            key: &c,
-            held: Some(held(&json!(1))),
-        },
+        asking(&deletes, &a, None),
+        asking(&breaks, &b, Some(json!("text"))),
+        asking(&fits, &c, Some(json!(1))),
     ];
     let breakage = schema.breaks(&live, &open);
     assert_eq!(places(&breakage.live), [("/old", "type")]);

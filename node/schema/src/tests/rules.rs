@@ -3,13 +3,10 @@
 use confman_core::schema::KeyRules;
 use serde_json::{Value, json};
 
-use super::{compiled, holding};
+use super::{compiled, holding, refusal};
 
 fn refused(schema: &Value) -> (String, String) {
-    match compiled(schema) {
-        Ok(_) => (String::new(), "accepted".to_owned()),
-        Err(error) => (error.pointer.clone(), error.defect.to_string()),
-    }
+    refusal(&schema.to_string())
 }
 
 fn sensitive() -> KeyRules {

@@ -95,12 +95,7 @@ impl Faults {
         let [bridge, others @ ..] = others.as_slice() else {
             return;
         };
-        self.cluster.with_links(|links| {
-            for other in others {
-                links.cut(leader, *other);
-                links.cut(*other, leader);
-            }
-        });
+        self.cut_apart(&[leader], others);
         sleep(Duration::from_secs(2) + self.millis(2_000)).await;
         self.tell("fault: bridge restarted", &format!("{bridge:x} beside {leader:x}"));
         self.cluster.crash(*bridge);
@@ -168,8 +163,7 @@ impl Faults {
     }
 
     async fn transfer(&mut self, target: NodeId) {
-        let leader = self.cluster.leader().and_then(|id| self.cluster.process(id));
-        let Some(leader) = leader.filter(|leader| leader.id != target) else {
+        let Some(leader) = self.leading().filter(|leader| leader.id != target) else {
             return;
         };
         if !leader

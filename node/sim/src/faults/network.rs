@@ -88,7 +88,7 @@ impl Faults {
         self.tell("fault: one-way cut", &format!("{one:x} {what}"));
     }
 
-    fn cut_apart(&self, left: &[NodeId], right: &[NodeId]) {
+    pub(super) fn cut_apart(&self, left: &[NodeId], right: &[NodeId]) {
         self.cluster.with_links(|links| {
             for one in left {
                 for other in right {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use confman_core::audit::AuditAction;
 
 use super::{Ending, Invariant};
-use crate::model::{Event, StoredState};
+use crate::model::StoredState;
 
 /// Looks at the end only.
 #[derive(Default)]
@@ -14,10 +14,6 @@ pub(super) struct ApprovalsCountOnce;
 impl Invariant for ApprovalsCountOnce {
     fn name(&self) -> &'static str {
         "approvals-count-once"
-    }
-
-    fn see(&mut self, _event: &Event) -> Result<(), String> {
-        Ok(())
     }
 
     fn at_end(&mut self, ending: &Ending) -> Result<(), String> {

@@ -10,7 +10,7 @@ use confman_core::proposal::{Command, Review};
 use openraft::EntryPayload;
 
 use super::{Ending, Invariant};
-use crate::model::{Entry, Event};
+use crate::model::Entry;
 
 /// What the reviewed namespace of a simulation asks for.
 const APPROVALS: usize = 2;
@@ -22,10 +22,6 @@ pub(super) struct PublishedWasApproved;
 impl Invariant for PublishedWasApproved {
     fn name(&self) -> &'static str {
         "published-was-approved"
-    }
-
-    fn see(&mut self, _event: &Event) -> Result<(), String> {
-        Ok(())
     }
 
     fn at_end(&mut self, ending: &Ending) -> Result<(), String> {

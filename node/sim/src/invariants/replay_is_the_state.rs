@@ -1,7 +1,7 @@
 //! I12: replaying the log gives the state of every member.
 
 use super::{Ending, Invariant};
-use crate::model::{Event, StoredState};
+use crate::model::StoredState;
 
 /// Looks at the end only.
 #[derive(Default)]
@@ -10,10 +10,6 @@ pub(super) struct ReplayIsTheState;
 impl Invariant for ReplayIsTheState {
     fn name(&self) -> &'static str {
         "replay-is-the-state"
-    }
-
-    fn see(&mut self, _event: &Event) -> Result<(), String> {
-        Ok(())
     }
 
     fn at_end(&mut self, ending: &Ending) -> Result<(), String> {

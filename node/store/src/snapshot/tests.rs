@@ -14,6 +14,7 @@ use tempfile::TempDir;
 use super::{SnapshotChunk, SnapshotDir, SnapshotError, SnapshotFile, SnapshotManifest};
 use crate::Store;
 use crate::keys::Family;
+use crate::model::SnapshotMeta;
 use crate::test_store::{append_up_to, child_folder, crash_in, dump, log_id, open, write};
 
 fn folder() -> TempDir {
@@ -31,15 +32,7 @@ async fn fill(store: &mut Store, index: u64, values: u64) {
         let name = format!("K{number}");
         let value = "x".repeat(usize::try_from(number % 9).expect("small") * 1000);
         changes.push(Change::PutVersion(Box::new(version("/a", &name, index, &value))));
-        changes.push(Change::PutEntry(ConfigEntry {
-            namespace: path("/a"),
-            key: key(&name),
-            live: Some(index),
-            last_version: index,
-            oldest_version: 1,
-            meta: confman_core::entry::EntryMeta::default(),
-            rotation_noted: 0,
-        }));
+        changes.push(Change::PutEntry(ConfigEntry::plain(&path("/a"), &key(&name), index)));
     }
     write(store, index, changes);
 }
@@ -47,6 +40,11 @@ async fn fill(store: &mut Store, index: u64, values: u64) {
 async fn build(store: &mut Store) -> SnapshotDir {
     let mut builder = store.state_machine.get_snapshot_builder().await;
     builder.build_snapshot().await.expect("a snapshot").snapshot
+}
+
+async fn install(store: &mut Store, meta: &SnapshotMeta, snapshot: SnapshotDir) {
+    let installed = store.state_machine.install_snapshot(meta, snapshot).await;
+    installed.expect("the installation");
 }
 
 fn send(from: &SnapshotDir, to: &Store) -> Result<SnapshotDir, SnapshotError> {
@@ -83,11 +81,7 @@ async fn installed_snapshot_is_the_state_it_was_built_from() {
     let built = build(&mut leader).await;
     fill(&mut leader, 51, 1).await;
     let received = send(&built, &follower).expect("the transfer");
-    follower
-        .state_machine
-        .install_snapshot(&built.manifest().meta, received)
-        .await
-        .expect("the installation");
+    install(&mut follower, &built.manifest().meta, received).await;
     assert_eq!(dump(&follower), before);
     assert_eq!(follower.reader.applied().map(|position| position.index), Some(50));
     assert!(follower.reader.namespace(&path("/a")).is_some());
@@ -155,10 +149,7 @@ async fn reader_of_the_replaced_state_is_not_disturbed() {
     let built = build(&mut leader).await;
     let reader = follower.reader.clone();
     let old = follower.stats.state.published();
-    let install = follower
-        .state_machine
-        .install_snapshot(&built.manifest().meta, built.clone());
-    install.await.expect("the installation");
+    install(&mut follower, &built.manifest().meta, built.clone()).await;
     assert_eq!(
         reader
             .live(&path("/a"), &key("K1"))
@@ -261,8 +252,7 @@ async fn transfer_that_broke_off_goes_on_with_the_files_that_are_missing() {
         receiver.write(&chunk).expect("it follows");
     }
     let whole = receiver.finish().expect("it is whole");
-    let installed = follower.state_machine.install_snapshot(&second.manifest().meta, whole);
-    installed.await.expect("the installation");
+    install(&mut follower, &second.manifest().meta, whole).await;
     assert_eq!(dump(&follower), dump(&leader));
     assert_eq!(entries_of(&follower_folder.path().join("snapshots")), ["51-3-1"]);
     // And so on: while one is sent, the log behind it may be purged again.
@@ -279,22 +269,15 @@ async fn next_snapshot_knows_the_checksums_of_what_has_not_changed() {
     let first = build(&mut store).await;
     fill(&mut store, 10, 3).await;
     let second = build(&mut store).await;
-    let shared = second
-        .manifest()
-        .files
-        .iter()
-        .filter(|file| first.manifest().files.contains(file));
+    let files = &second.manifest().files;
+    let shared = files.iter().filter(|file| first.manifest().files.contains(file));
     assert!(shared.count() > 0);
-    for file in &second.manifest().files {
+    for file in files {
         let bytes = fs::read(second.file_path(&file.name)).expect("a file");
         let (length, crc32c) = (bytes.len() as u64, crc32c::crc32c(&bytes));
         assert_eq!((file.length, file.crc32c), (length, crc32c), "{}", file.name);
     }
-    let large = second
-        .manifest()
-        .files
-        .iter()
-        .filter(|file| has_extension(&file.name, "blob"));
+    let large = files.iter().filter(|file| has_extension(&file.name, "blob"));
     let large: u64 = large.map(|file| file.length).sum();
     assert!(
         large > 0 && store.stats.state_disk_bytes() > large,
@@ -322,7 +305,7 @@ fn manifest_cannot_name_files_elsewhere() {
     ];
     for name in bad {
         let manifest = SnapshotManifest {
-            meta: crate::model::SnapshotMeta::default(),
+            meta: SnapshotMeta::default(),
             files: vec![file("CURRENT"), file(name)],
         };
         let refused = store.inbox.begin(manifest);
@@ -412,10 +395,7 @@ async fn child_installs() {
     let mut follower = open(&place.join("follower"));
     let snapshot = leader.state_machine.get_current_snapshot().await.expect("a read");
     let snapshot = snapshot.expect("the leader has a snapshot");
-    let install = follower
-        .state_machine
-        .install_snapshot(&snapshot.meta, snapshot.snapshot);
-    install.await.expect("the installation");
+    install(&mut follower, &snapshot.meta, snapshot.snapshot).await;
 }
 
 #[tokio::test]

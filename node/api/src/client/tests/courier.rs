@@ -25,6 +25,10 @@ use crate::routes::RouteId;
 const STAMPS: &str = include_str!("../../../testdata/stamp-vectors.json");
 
 /// Calls the method of a route of the courier; false for any other.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the test fails for a route that has no arm"
+)]
 pub(super) async fn call(courier: &CourierClient, id: RouteId) -> bool {
     match id {
         RouteId::InternalStatus => drop(courier.status().await),
@@ -62,56 +66,7 @@ pub(super) async fn call(courier: &CourierClient, id: RouteId) -> bool {
             let (request_id, cause) = (request().0, WithdrawCause::ObjectDeleted);
             drop(courier.withdraw(&WithdrawRequest { request_id, cause }).await);
         }
-        RouteId::ListRoot
-        | RouteId::ReadConfig
-        | RouteId::WriteConfig
-        | RouteId::DeleteConfig
-        | RouteId::DescribeConfig
-        | RouteId::EffectiveRoot
-        | RouteId::Effective
-        | RouteId::History
-        | RouteId::DraftsRoot
-        | RouteId::ReadDraft
-        | RouteId::WriteDraft
-        | RouteId::DeleteDraft
-        | RouteId::ListPublishRequests
-        | RouteId::OpenPublishRequest
-        | RouteId::DecidePublishRequest
-        | RouteId::RollBack
-        | RouteId::AdminRollBack
-        | RouteId::ListNamespaces
-        | RouteId::CreateNamespace
-        | RouteId::ReadNamespace
-        | RouteId::WriteNamespace
-        | RouteId::DeleteNamespace
-        | RouteId::ReadSchema
-        | RouteId::WriteSchema
-        | RouteId::ReadPublishRequest
-        | RouteId::AuditRoot
-        | RouteId::Audit
-        | RouteId::AdminAuditRoot
-        | RouteId::AdminAudit
-        | RouteId::WatchRoot
-        | RouteId::Watch
-        | RouteId::VerifyAudit
-        | RouteId::IssueKey
-        | RouteId::ListKeys
-        | RouteId::RevokeKey
-        | RouteId::ClusterStatus
-        | RouteId::ReadIdentity
-        | RouteId::ReadStampKeys
-        | RouteId::AddStampKey
-        | RouteId::ChangeMembership
-        | RouteId::TransferLeader
-        | RouteId::TakeSnapshot
-        | RouteId::TakeBackup
-        | RouteId::ListBackups
-        | RouteId::WriteIdentity
-        | RouteId::Whoami
-        | RouteId::OpenApi
-        | RouteId::Health
-        | RouteId::Ready
-        | RouteId::Metrics => return false,
+        _ => return false,
     }
     true
 }

@@ -100,6 +100,26 @@ pub(crate) fn with(mut observed: Observed, change: impl FnOnce(&mut Observed)) -
     observed
 }
 
+/// The nodes of these ordinals do not answer.
+fn silent(mut observed: Observed, ordinals: &[usize]) -> Observed {
+    for ordinal in ordinals {
+        observed.answers[*ordinal] = None;
+    }
+    observed
+}
+
+/// A claim without a storage class.
+pub(crate) fn claim(requested: &str, capacity: Option<&str>) -> ClaimSeen {
+    ClaimSeen {
+        requested: requested.to_owned(),
+        class: None,
+        capacity: capacity.map(str::to_owned),
+        volume: None,
+        is_lost: false,
+        is_tracked: false,
+    }
+}
+
 /// Pods of these ordinals were made with earlier settings.
 fn outdated(observed: Observed, ordinals: &[usize]) -> Observed {
     with(observed, |observed| {
@@ -132,7 +152,6 @@ fn outline(observed: &Observed) -> String {
 
 #[test]
 fn each_number_of_members_has_its_next_step() {
-    let silent = |ordinal: usize| move |observed: &mut Observed| observed.answers[ordinal] = None;
     let learner = with(cluster(2, 3), |observed| {
         let leader = observed.answers[0].as_mut().expect("it answers");
         leader.members[1].role = MemberRole::Learner;
@@ -151,10 +170,7 @@ fn each_number_of_members_has_its_next_step() {
     let situations = vec![
         ("as many as are wanted", cluster(3, 3)),
         ("one, and three are wanted", cluster(1, 3)),
-        (
-            "one, and the last of three does not start",
-            with(cluster(1, 3), silent(2)),
-        ),
+        ("one, and the last of three does not start", silent(cluster(1, 3), &[2])),
         ("a second one joins", learner),
         ("two, and the third is there", cluster(2, 3)),
         ("three, and five are wanted while one is behind", behind),
@@ -162,7 +178,7 @@ fn each_number_of_members_has_its_next_step() {
         ("five, and three are wanted", cluster(5, 3)),
         ("four, and three are wanted", cluster(4, 3)),
         ("three, and one is wanted while that leads", cluster(3, 1)),
-        ("no leader answers", with(cluster(3, 1), silent(0))),
+        ("no leader answers", silent(cluster(3, 1), &[0])),
     ];
     let lines = situations
         .into_iter()
@@ -185,8 +201,8 @@ fn pods_with_earlier_settings_are_replaced_one_at_a_time_and_the_leader_last() {
             answer.role = MemberRole::Follower;
         }
     });
-    let starting = with(outdated(three(), &[0, 1]), |observed| observed.answers[2] = None);
-    let ill = with(outdated(three(), &[0, 1, 2]), |observed| observed.answers[1] = None);
+    let starting = silent(outdated(three(), &[0, 1]), &[2]);
+    let ill = silent(outdated(three(), &[0, 1, 2]), &[1]);
     let idle = with(outdated(three(), &[0, 1, 2]), |observed| {
         for ordinal in [1, 2] {
             observed.pods[ordinal].as_mut().expect("a pod").is_running = false;
@@ -219,13 +235,9 @@ fn pods_with_earlier_settings_are_replaced_one_at_a_time_and_the_leader_last() {
 
 #[test]
 fn a_lost_volume_is_replaced_while_the_others_do_well() {
-    let lost = |members: usize, loss: &Loss, silent: &[usize]| {
-        let observed = with(cluster(members, members), |observed| {
-            for ordinal in silent {
-                observed.answers[*ordinal] = None;
-            }
-            observed.lost[members - 1] = Some(loss.clone());
-        });
+    let lost = |members: usize, loss: &Loss, ordinals: &[usize]| {
+        let mut observed = silent(cluster(members, members), ordinals);
+        observed.lost[members - 1] = Some(loss.clone());
         outline(&observed)
     };
     let machine = Loss::Machine("worker-2".to_owned());
@@ -275,15 +287,9 @@ fn volumes_grow_and_the_next_ones_are_as_large() {
             .and_then(|set| set.spec.as_mut())
             .expect("a spec");
         spec.volume_claim_templates = Some(serde_json::from_value(claims).expect("claims"));
-        let claim = |(requested, capacity): (&str, &str)| ClaimSeen {
-            requested: requested.to_owned(),
-            class: None,
-            capacity: Some(capacity.to_owned()),
-            volume: None,
-            is_lost: false,
-            is_tracked: false,
-        };
-        observed.claims = sizes.map(|sizes| Some(claim(sizes))).into();
+        observed.claims = sizes
+            .map(|(requested, capacity)| Some(claim(requested, Some(capacity))))
+            .into();
         outline(&observed)
     };
     let lines = [
@@ -306,12 +312,8 @@ fn volumes_of_no_cluster_yet_are_made_again_as_the_spec_says_now() {
         let mut observed = with(cluster(3, 3), |observed| {
             (observed.answers, observed.cluster.spec.storage) = (vec![None; 3], wanted);
             let claim = ClaimSeen {
-                requested: claims.size.clone(),
                 class: claims.storage_class_name.clone(),
-                capacity: None,
-                volume: None,
-                is_lost: false,
-                is_tracked: false,
+                ..claim(&claims.size, None)
             };
             observed.claims = vec![Some(claim); 3];
             observed.claims[0].as_mut().expect("a claim").capacity = Some(claims.size.clone());
@@ -361,13 +363,7 @@ fn volumes_of_no_cluster_yet_are_made_again_as_the_spec_says_now() {
 
 #[test]
 fn a_majority_of_the_members_must_follow_one_leader() {
-    let silent = |members, wanted, ordinals: &[usize]| {
-        with(cluster(members, wanted), |observed| {
-            for ordinal in ordinals {
-                observed.answers[*ordinal] = None;
-            }
-        })
-    };
+    let silent = |members, wanted, ordinals: &[usize]| silent(cluster(members, wanted), ordinals);
     let deposed = with(cluster(3, 3), |observed| {
         for ordinal in [1, 2] {
             observed.answers[ordinal].as_mut().expect("it answers").leader = None;

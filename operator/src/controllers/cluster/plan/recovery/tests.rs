@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::*;
-use crate::controllers::cluster::model::{ClaimSeen, Loss};
-use crate::controllers::cluster::plan::change::tests::{cluster, with};
+use crate::controllers::cluster::model::Loss;
+use crate::controllers::cluster::plan::change::tests::{claim, cluster, with};
 use crate::runtime::conditions;
 
 /// Three members of which `silent` have not answered for a minute.
@@ -140,14 +140,7 @@ fn a_recovery_that_fails_gets_the_settings_and_the_room_that_the_spec_has_by_now
         for pod in observed.pods.iter_mut().flatten() {
             (pod.is_running, pod.settings) = (false, Some("earlier".to_owned()));
         }
-        observed.claims[1] = Some(ClaimSeen {
-            requested: "1Mi".to_owned(),
-            class: None,
-            capacity: Some("1Mi".to_owned()),
-            volume: None,
-            is_lost: false,
-            is_tracked: false,
-        });
+        observed.claims[1] = Some(claim("1Mi", Some("1Mi")));
     });
     let mut steps = Vec::new();
     go_on(&observed, &mut steps);
