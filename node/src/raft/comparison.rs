@@ -70,7 +70,8 @@ pub async fn run(comparer: Comparer, interval: Duration, leading: watch::Receive
             kept: reporter.kept(&state),
         };
         match proposer.propose_here(Command::CompareReplicas(comparison)).await {
-            Ok(_) => is_unconfirmed = is_written,
+            // A write may have been committed while the reports were collected.
+            Ok(answered) => is_unconfirmed = is_written || answered.position.index > own.last_applied_index + 1,
             Err(error) => tracing::debug!(%error, "the replicas cannot be compared now"),
         }
     }
