@@ -14,6 +14,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("confman-core", &[]),
     ("confman-api", &["confman-core"]),
     ("confman-schema", &["confman-api", "confman-core"]),
+    ("confman-formats", &["confman-core"]),
     ("confman-replication", &["confman-core"]),
     ("confman-store", &["confman-core"]),
     ("confman-sim", &["confman-core", "confman-replication"]),
@@ -22,6 +23,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         &[
             "confman-api",
             "confman-core",
+            "confman-formats",
             "confman-replication",
             "confman-schema",
             "confman-store",
@@ -33,7 +35,10 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "confman-operator",
         &["confman-api", "confman-crds", "confman-translate"],
     ),
-    ("kubectl-confman", &["confman-api", "confman-crds", "confman-translate"]),
+    (
+        "kubectl-confman",
+        &["confman-api", "confman-crds", "confman-formats", "confman-translate"],
+    ),
     ("confman-audit-verifier", &[]),
     ("confman-tidy", &[]),
     (

@@ -1,0 +1,115 @@
+//! Bytes to text. No byte is ever replaced: what is not valid in its encoding is an error.
+
+use std::borrow::Cow;
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+
+use crate::lines::Lines;
+
+/// Text, and how it was encoded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Decoded<'b> {
+    /// The text, without a byte-order mark.
+    pub text: Cow<'b, str>,
+    /// Name of the encoding, such as `UTF-16LE`.
+    pub encoding: &'static str,
+}
+
+/// Why bytes are not text.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DecodeError {
+    /// The label names no encoding.
+    #[error("unknown charset {0:?}")]
+    UnknownCharset(String),
+    /// The bytes are not valid in the encoding.
+    #[error("not valid {encoding}")]
+    Malformed {
+        /// Name of the encoding.
+        encoding: &'static str,
+        /// The first line that is not valid, from 1.
+        line: usize,
+    },
+}
+
+/// Decodes `bytes` by their byte-order mark, else by the `charset` label, else as UTF-8.
+///
+/// Labels are those of the WHATWG Encoding Standard, so `iso-8859-1` is its superset windows-1252.
+pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Decoded<'b>, DecodeError> {
+    let labelled = charset.map(|label| labelled(label, bytes)).transpose();
+    // The mark of UTF-32LE starts with that of UTF-16LE.
+    if let Some(rest) = bytes.strip_prefix(b"\xff\xfe\0\0") {
+        return utf32(rest, "UTF-32LE", u32::from_le_bytes);
+    }
+    if let Some(rest) = bytes.strip_prefix(b"\0\0\xfe\xff") {
+        return utf32(rest, "UTF-32BE", u32::from_be_bytes);
+    }
+    let (encoding, mark) = match Encoding::for_bom(bytes) {
+        Some(marked) => marked,
+        None => (labelled?.unwrap_or(UTF_8), 0),
+    };
+    let bytes = &bytes[mark..];
+    let name = encoding.name();
+    let text = encoding.decode_without_bom_handling_and_without_replacement(bytes);
+    text.map(|text| Decoded { text, encoding: name }).ok_or_else(|| {
+        let (lossy, _) = encoding.decode_without_bom_handling(bytes);
+        let line = Lines::of(&lossy).at(lossy.find('\u{fffd}').unwrap_or_default());
+        DecodeError::Malformed { encoding: name, line }
+    })
+}
+
+fn labelled(label: &str, bytes: &[u8]) -> Result<&'static Encoding, DecodeError> {
+    match label.trim().to_ascii_lowercase().as_str() {
+        // Senders that say ASCII and send more mean UTF-8.
+        "ascii" | "us-ascii" => Ok(UTF_8),
+        "latin-1" => Ok(encoding_rs::WINDOWS_1252),
+        // RFC 2781 says big-endian, and Windows sends little-endian.
+        "utf-16" => Ok(if bytes.get(1) == Some(&0) { UTF_16LE } else { UTF_16BE }),
+        known => Encoding::for_label_no_replacement(known.as_bytes())
+            .ok_or_else(|| DecodeError::UnknownCharset(label.to_owned())),
+    }
+}
+
+fn utf32(bytes: &[u8], encoding: &'static str, unit: fn([u8; 4]) -> u32) -> Result<Decoded<'static>, DecodeError> {
+    let mut text = String::new();
+    for chunk in bytes.chunks(4) {
+        let Some(character) = chunk.try_into().ok().map(unit).and_then(char::from_u32) else {
+            let line = Lines::of(&text).at(text.len());
+            return Err(DecodeError::Malformed { encoding, line });
+        };
+        text.push(character);
+    }
+    let text = text.into();
+    Ok(Decoded { text, encoding })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_byte_order_mark_wins_over_the_label() {
+        for (bytes, charset) in [
+            (&b"h\xc3\xbc"[..], None),
+            (b"\xef\xbb\xbfh\xc3\xbc", Some("latin1")),
+            (b"\xff\xfeh\0\xfc\0", None),
+            (b"\xfe\xff\0h\0\xfc", Some("utf-8")),
+            (b"\xff\xfe\0\0h\0\0\0\xfc\0\0\0", None),
+            (b"h\0\xfc\0", Some("UTF-16LE")),
+            (b"h\0\xfc\0", Some("utf-16")),
+            (b"\0h\0\xfc", Some("utf-16")),
+            (b"h\xfc", Some("ISO-8859-1")),
+        ] {
+            assert_eq!(decode(bytes, charset).expect("text").text, "hü", "{bytes:?}");
+        }
+    }
+
+    #[test]
+    fn invalid_bytes_are_refused_with_their_line() {
+        let (encoding, line) = ("UTF-8", 2);
+        assert_eq!(
+            decode(b"a\r\nb\xfc", None),
+            Err(DecodeError::Malformed { encoding, line })
+        );
+        assert_eq!(decode(b"a", Some("x")), Err(DecodeError::UnknownCharset("x".into())));
+    }
+}

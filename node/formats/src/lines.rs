@@ -1,0 +1,18 @@
+//! Line numbers of byte offsets.
+
+/// Where each line of a text starts. A line ends with LF, CRLF or CR.
+pub(crate) struct Lines(Vec<usize>);
+
+impl Lines {
+    pub(crate) fn of(text: &str) -> Self {
+        let bytes = text.as_bytes();
+        let is_end = |at: &usize| bytes[*at] == b'\n' || (bytes[*at] == b'\r' && bytes.get(at + 1) != Some(&b'\n'));
+        let starts = (0..bytes.len()).filter(is_end).map(|at| at + 1);
+        Self(std::iter::once(0).chain(starts).collect())
+    }
+
+    /// The line of the byte at `offset`, from 1.
+    pub(crate) fn at(&self, offset: usize) -> usize {
+        self.0.partition_point(|start| *start <= offset)
+    }
+}
