@@ -47,10 +47,9 @@ pub struct PublishRequestSpec {
     /// The `ConfigNamespace` in the same Kubernetes namespace.
     #[garde(dive)]
     pub namespace_ref: NamespaceRef,
-    /// The key: one path segment of at most 63 bytes; upper case and `_` are allowed.
-    #[schemars(regex(pattern = r"^[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?$"))]
+    /// The key: up to 253 bytes of visible characters and inner spaces, without `/`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    #[garde(length(chars, max = 63))]
+    #[garde(length(chars, max = 253))]
     pub key: String,
     /// What to do with it: `Put` a new value, `Delete` it, or `Rollback` to an earlier version.
     #[schemars(extend("enum" = ["Put", "Delete", "Rollback"]))]
@@ -149,8 +148,7 @@ impl PublishRequestSpec {
 #[garde(allow_unvalidated)]
 pub struct KeyChange {
     /// The key.
-    #[schemars(regex(pattern = r"^[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?$"))]
-    #[garde(length(chars, min = 1, max = 63))]
+    #[garde(length(chars, min = 1, max = 253))]
     pub key: String,
     /// `Put` (default), `Delete` or `Rollback`.
     #[serde(default, skip_serializing_if = "String::is_empty")]

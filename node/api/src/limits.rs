@@ -79,7 +79,7 @@ limits! {
     VIEW_BYTES = "view-bytes", 4 * 1024 * 1024, "bytes", "Most bytes of values of such a view.";
     REQUESTS_LOOKED_AT = "requests-looked-at", 1_000, "requests",
         "Most publish requests that are looked at for one page of their list.";
-    CURSOR = "cursor", 1_024, "bytes", "Longest cursor.";
+    CURSOR = "cursor", 2_048, "bytes", "Longest cursor.";
     AUDIT_WALK = "audit-walk", 10_000, "events", "Most audit events looked at for one page; it may be empty and have a cursor.";
     AUDIT_VERIFY = "audit-verify", 100_000, "events", "Most audit events walked by one call of `audit:verify`.";
     AUDIT_WALKS = "audit-walks", 4, "walks", "Exports and verifications of a node that read at once; others wait.";

@@ -85,7 +85,8 @@ fn operation(route: &Route) -> utoipa::openapi::path::Operation {
     for part in route.pattern.split('{').skip(1) {
         let name = part.split('}').next().unwrap_or("");
         let about = if name.starts_with('*') {
-            "a config namespace like `teams/payments`, or what is named in one; `%2F` stands for a slash"
+            "a config namespace like `teams/payments`, or what is named in one; `%2F` stands for a slash. \
+             Percent-encode a key, and append `:key` if it ends with `:meta`, `:diff` or `:key`"
         } else {
             "one segment"
         };

@@ -2,10 +2,25 @@
 
 #![allow(clippy::result_large_err, reason = "a problem ends its request")]
 
+use std::borrow::Cow;
+
 use confman_core::ids::{ConfigKey, IdError, NamespacePath, RequestId};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use crate::limits;
 use crate::problem::{Problem, ProblemType};
+
+/// Suffix for the metadata of a key.
+pub const META: &str = ":meta";
+/// Suffix for the difference between two versions of a key.
+pub const DIFF: &str = ":diff";
+/// Suffix for the key itself; required if the key ends with one of the three suffixes.
+///
+/// Escaping the colon cannot tell them apart: generated clients send suffixes as `%3A`, and proxies may decode it.
+const KEY: &str = ":key";
+
+/// Everything but the unreserved characters of RFC 3986.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// A key in a namespace.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,8 +44,59 @@ pub fn namespace(text: &str) -> Result<NamespacePath, Problem> {
     NamespacePath::parse(text).map_err(|error| invalid("path", &error))
 }
 
-/// Parses a key in a namespace: the last segment is the key.
+/// The URL path of a key, behind the prefix of a route.
+pub fn key_path(namespace: &NamespacePath, key: &ConfigKey) -> String {
+    let suffix = suffix_of(key.as_str()).map_or("", |_| KEY);
+    suffixed_path(namespace, key, suffix)
+}
+
+/// The URL path of a key with [`META`] or [`DIFF`].
+pub fn suffixed_path(namespace: &NamespacePath, key: &ConfigKey, suffix: &str) -> String {
+    let parent = namespace.as_str().trim_end_matches('/');
+    format!("{parent}/{}{suffix}", utf8_percent_encode(key.as_str(), ESCAPED))
+}
+
+fn suffix_of(text: &str) -> Option<&'static str> {
+    [META, DIFF, KEY].into_iter().find(|suffix| text.ends_with(suffix))
+}
+
+/// Parses the path of a key: the last segment is the key, percent-encoded, with an optional `:key`.
 pub fn key(text: &str) -> Result<KeyTarget, Problem> {
+    let decoded = decode_key(text)?;
+    match suffix_of(&decoded) {
+        None => split_key(&decoded),
+        Some(KEY) => split_key(decoded.strip_suffix(KEY).unwrap_or(&decoded)),
+        Some(suffix) => {
+            let detail = format!("{suffix} is not supported here; append {KEY} to name a key that ends with {suffix}");
+            let problem = Problem::new(ProblemType::InvalidPath, detail);
+            Err(problem.field("key").limit(format!("…{suffix}{KEY}")))
+        }
+    }
+}
+
+/// Parses the path of a key that must end with `suffix`; none if it does not.
+pub fn suffixed_key(text: &str, suffix: &str) -> Result<Option<KeyTarget>, Problem> {
+    decode_key(text)?.strip_suffix(suffix).map(split_key).transpose()
+}
+
+/// `text` with its last segment percent-decoded. Namespaces need no escaping.
+fn decode_key(text: &str) -> Result<Cow<'_, str>, Problem> {
+    let Some((parent, name)) = text.rsplit_once('/').filter(|(_, name)| name.contains('%')) else {
+        return Ok(text.into());
+    };
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    let decoded = percent_decode_str(name).decode_utf8().ok();
+    match decoded.filter(|decoded| name.split('%').skip(1).all(is_escape) && !decoded.contains('/')) {
+        Some(name) => Ok(format!("{parent}/{name}").into()),
+        None => {
+            let detail = "the key is not percent-encoded UTF-8; write a % as %25";
+            let problem = Problem::new(ProblemType::InvalidPath, detail);
+            Err(problem.field("key").limit(ConfigKey::RULE))
+        }
+    }
+}
+
+fn split_key(text: &str) -> Result<KeyTarget, Problem> {
     let Some((parent, name)) = text.rsplit_once('/') else {
         return Err(invalid("path", &IdError::NotAbsolute));
     };
@@ -57,6 +123,7 @@ fn invalid(field: &str, error: &IdError) -> Problem {
         IdError::TooLong { limit, .. } => format!("{limit} bytes"),
         IdError::TooDeep { .. } => limits::PATH_SEGMENTS.text(),
         IdError::Shape { shape, .. } => (*shape).to_owned(),
+        IdError::Key { .. } => ConfigKey::RULE.to_owned(),
     };
     Problem::new(ProblemType::InvalidPath, error.to_string())
         .field(field)
@@ -76,6 +143,25 @@ mod tests {
     }
 
     #[test]
+    fn a_key_and_a_suffix_are_never_confused() {
+        let namespace = NamespacePath::parse("/shop").expect("a path");
+        for name in ["a", "a:b", "a:meta", "a:diff", "a:key", ":key:meta", "a%3Ameta", "r[0] ?#+ü", "..."] {
+            let target = KeyTarget {
+                namespace: namespace.clone(),
+                key: ConfigKey::parse(name).expect("a key"),
+            };
+            let (plain, meta) = (key_path(&namespace, &target.key), suffixed_path(&namespace, &target.key, META));
+            // As sent, as a generated client sends it, and as a proxy may pass it on.
+            for (from, to) in [("", ""), (":", "%3A"), ("%3A", ":")] {
+                let (plain, meta) = (plain.replace(from, to), meta.replace(from, to));
+                assert_eq!(key(&plain).as_ref(), Ok(&target), "{plain}");
+                assert_eq!(suffixed_key(&plain, META), Ok(None), "{plain}");
+                assert_eq!(suffixed_key(&meta, META), Ok(Some(target.clone())), "{meta}");
+            }
+        }
+    }
+
+    #[test]
     fn what_is_behind_the_prefix_begins_with_a_slash() {
         assert_eq!(behind("/api/v1/config", "/api/v1/config"), "/");
         assert_eq!(behind("/api/v1/config/", "/api/v1/config"), "/");
@@ -90,7 +176,14 @@ mod tests {
             "//b",
             "/a/%2e%2e/b",
             "/a%2Fb/c",
-            "/a/b c",
+            "/a/b%20",
+            "/a/%2e%2e",
+            "/a/b%2Fc",
+            "/a/100%",
+            "/a/%ff",
+            "/a/b%00",
+            "/a/b:meta",
+            "/a/b%3Adiff",
             "/a/",
             "/\u{e9}/b",
             "/A/b",

@@ -43,7 +43,11 @@ pub(crate) fn canonicalize(text: &str) -> Result<String, Error> {
         NotJson::TooDeep => Error::TooDeep,
         // The other parser says where the mistake is. It passes over what escapes in a string stand for.
         NotJson::Malformed => Error::Malformed(match serde_json::from_str::<&RawValue>(text) {
-            Err(error) => error.to_string(),
+            // A full parse names more causes, such as a trailing comma.
+            Err(error) => serde_json::from_str::<serde_json::Value>(text)
+                .err()
+                .unwrap_or(error)
+                .to_string(),
             Ok(_) => "an escape in a string stands for no character".to_owned(),
         }),
     })?;
@@ -142,11 +146,18 @@ fn write_number(raw: &str, out: &mut String) -> Result<(), Error> {
     }
     let mut buffer = ryu_js::Buffer::new();
     let canonical = buffer.format_finite(double);
-    if decimal(raw) != decimal(canonical) {
+    if decimal(raw) != decimal(canonical) && !is_printed_double(raw, double) {
         return Err(inexact());
     }
     out.push_str(canonical);
     Ok(())
+}
+
+/// True for a fraction as programs print a double, with up to 17 significant digits: `0.10000000000000001` is `0.1`.
+/// Rounding it changes no digit before the point.
+fn is_printed_double(raw: &str, double: f64) -> bool {
+    let is_short_fraction = decimal(raw).is_some_and(|(_, digits, exponent)| digits.len() <= 17 && exponent < 0);
+    is_short_fraction && double.is_normal() && double.fract() != 0.0 && double.abs() < 1e15
 }
 
 /// Sign, significant digits and exponent of a JSON number, so that equal decimal values compare equal.

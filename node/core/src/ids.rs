@@ -5,6 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize, Serializer};
 
+use crate::text::is_invisible;
+
 /// Why a path, key or id was refused; names the limit that was broken.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
@@ -39,10 +41,17 @@ pub enum IdError {
         /// The shape it must have, as a regular expression.
         shape: &'static str,
     },
+    /// A key that is not allowed.
+    #[error("the key {given:?} {reason}")]
+    Key {
+        /// The key, cut to 64 characters.
+        given: String,
+        /// What is wrong with it, naming the character.
+        reason: String,
+    },
 }
 
 const SEGMENT_SHAPE: &str = "[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?";
-const KEY_SHAPE: &str = "[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?";
 const ID_SHAPE: &str = "[A-Za-z0-9_-]{1,64}";
 
 fn shape_error(what: &'static str, given: &str, shape: &'static str) -> IdError {
@@ -169,14 +178,16 @@ impl NamespacePath {
     }
 }
 
-/// One segment that names a value: like a path segment, with upper case and `_` allowed. At most 63 bytes.
+/// The name of a value: 1 to 253 bytes of visible characters and inner spaces, without `/`, and neither `.` nor `..`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String")]
 pub struct ConfigKey(String);
 
 impl ConfigKey {
     /// Longest key in bytes.
-    pub const MAX_BYTES: usize = 63;
+    pub const MAX_BYTES: usize = 253;
+    /// The rule for keys, for error messages.
+    pub const RULE: &str = "1 to 253 bytes of visible characters and inner spaces, without /";
 
     /// Parses one key.
     pub fn parse(text: &str) -> Result<Self, IdError> {
@@ -187,11 +198,20 @@ impl ConfigKey {
                 limit: Self::MAX_BYTES,
             });
         }
-        if is_key(text) {
-            Ok(Self(text.to_owned()))
-        } else {
-            Err(shape_error("key", text, KEY_SHAPE))
+        match key_refusal(text) {
+            None => Ok(Self(text.to_owned())),
+            Some(reason) => Err(IdError::Key {
+                given: text.chars().take(64).collect(),
+                reason,
+            }),
         }
+    }
+
+    /// The cluster version that can store this key. Version 1 allows `[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?`.
+    pub fn cluster_version(&self) -> u16 {
+        let edge = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
+        let inner = |byte: u8| edge(byte) || matches!(byte, b'.' | b'-');
+        if is_shaped(&self.0, edge, inner) { 1 } else { 2 }
     }
 
     /// The key as written.
@@ -282,9 +302,25 @@ fn is_segment(text: &str) -> bool {
     is_shaped(text, edge, |byte| edge(byte) || matches!(byte, b'.' | b'_' | b'-'))
 }
 
-fn is_key(text: &str) -> bool {
-    let edge = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
-    is_shaped(text, edge, |byte| edge(byte) || matches!(byte, b'.' | b'-'))
+/// Why `text` is not a key, if it is not.
+fn key_refusal(text: &str) -> Option<String> {
+    let code = |letter: char| format!("U+{:04X}", u32::from(letter));
+    let refusal = |letter: char| match letter {
+        '/' => Some("contains \"/\", which separates namespaces".to_owned()),
+        ' '..='~' => None,
+        '\u{fffc}'..='\u{ffff}' => Some(format!("contains {}; check the encoding of its source", code(letter))),
+        _ if letter.is_control() => Some(format!("contains the control character {}", code(letter))),
+        _ if letter.is_whitespace() || is_invisible(letter) => {
+            Some(format!("contains the invisible character {}", code(letter)))
+        }
+        _ => None,
+    };
+    match text {
+        "" => Some("is empty".to_owned()),
+        "." | ".." => Some("is reserved, because URLs cannot name it".to_owned()),
+        _ if text.starts_with(' ') || text.ends_with(' ') => Some("begins or ends with a space".to_owned()),
+        _ => text.chars().find_map(refusal),
+    }
 }
 
 fn is_shaped(text: &str, edge: impl Fn(u8) -> bool, inner: impl Fn(u8) -> bool) -> bool {

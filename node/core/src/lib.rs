@@ -34,6 +34,7 @@ pub mod reviewers;
 pub mod schema;
 pub mod stamp;
 pub mod state;
+pub mod text;
 pub mod value;
 pub mod verdict;
 pub mod webhook;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::api_key::ApiKeyRecord;
 use crate::idempotency::Idempotency;
-use crate::ids::{NamespacePath, Timestamp};
+use crate::ids::{ConfigKey, NamespacePath, Timestamp};
 use crate::namespace::{Claim, NamespaceSettings, Workflow};
 use crate::principal::Actor;
 use crate::stamp::{GovernanceStatement, Signed};
@@ -119,8 +119,16 @@ impl Command {
         let of_fields = match self {
             Self::InitialiseCluster(command) => command.cluster_version(),
             Self::SubmitRequest(SubmitRequest { spec, .. }) | Self::OpenRequest(OpenRequest { spec, .. }) => {
-                1 + u16::from(spec.is_set())
+                let of_keys = spec.keys().map(ConfigKey::cluster_version);
+                of_keys.fold(1 + u16::from(spec.is_set()), u16::max)
             }
+            Self::PutEntry(PutEntry { key, .. })
+            | Self::DeleteEntry(DeleteEntry { key, .. })
+            | Self::PutDraft(PutDraft { key, .. })
+            | Self::DeleteDraft(DeleteDraft { key, .. })
+            | Self::RollBackEntry(RollBackEntry { key, .. })
+            | Self::DescribeEntry(DescribeEntry { key, .. })
+            | Self::NoteRotation(NoteRotation { key, .. }) => key.cluster_version(),
             Self::DeclareNamespace(DeclareNamespace { settings, .. })
             | Self::PutNamespace(PutNamespace { settings, .. }) => {
                 settings.governance.workflow.map_or(1, Workflow::cluster_version)

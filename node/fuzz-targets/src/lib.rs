@@ -51,7 +51,8 @@ pub fn path(bytes: &[u8]) {
         assert!(!text.contains('/') && text.len() <= ConfigKey::MAX_BYTES);
     }
     if let Ok(found) = target::key(text) {
-        assert_eq!(found.namespace.join(&found.key), text);
+        let path = target::key_path(&found.namespace, &found.key);
+        assert_eq!(target::key(&path), Ok(found));
     }
     let named = target::namespace(target::behind(text, "/api/v1/config"));
     let refused = named.err().or(target::request_id(text).err());

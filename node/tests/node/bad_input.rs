@@ -125,10 +125,10 @@ async fn a_wrong_read_names_its_field() {
     let deep = vec!["a"; 18].join("/");
     let (_, problem) = raw_get(&cluster, &format!("/api/v1/config/{deep}"));
     assert_eq!(problem["limit"], "16 segments", "{problem}");
-    let (_, problem) = raw_get(&cluster, &format!("/api/v1/config/apps/{}", "k".repeat(64)));
+    let (_, problem) = raw_get(&cluster, &format!("/api/v1/config/apps/{}", "k".repeat(254)));
     assert_eq!(
         (&problem["field"], &problem["limit"]),
-        (&"key".into(), &"63 bytes".into()),
+        (&"key".into(), &"253 bytes".into()),
         "{problem}"
     );
 }

@@ -1,5 +1,7 @@
 //! Text that others wrote, as people may read it before they agree to it.
 
+use confman_core::text::is_invisible;
+
 /// `line` with every character escaped that a terminal obeys or that nobody sees: nothing in it can hide, or turn around, a part of
 /// what somebody is about to approve (<https://trojansource.codes>). Only tabs stay.
 pub fn printable(line: &str) -> String {
@@ -12,17 +14,6 @@ pub fn printable(line: &str) -> String {
         }
     }
     shown
-}
-
-/// The general categories Cf, Zl and Zp, and what is `Default_Ignorable_Code_Point`, which has every mark of direction in it:
-/// `UnicodeData.txt` and `DerivedCoreProperties.txt` of Unicode 16.
-fn is_invisible(letter: char) -> bool {
-    matches!(letter,
-        '\u{ad}' | '\u{34f}' | '\u{600}'..='\u{605}' | '\u{61c}' | '\u{6dd}' | '\u{70f}' | '\u{890}'..='\u{891}' | '\u{8e2}'
-        | '\u{115f}'..='\u{1160}' | '\u{17b4}'..='\u{17b5}' | '\u{180b}'..='\u{180f}' | '\u{200b}'..='\u{200f}'
-        | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{3164}' | '\u{fe00}'..='\u{fe0f}' | '\u{feff}' | '\u{ffa0}'
-        | '\u{fff0}'..='\u{fffb}' | '\u{110bd}' | '\u{110cd}' | '\u{13430}'..='\u{1343f}' | '\u{1bca0}'..='\u{1bca3}'
-        | '\u{1d173}'..='\u{1d17a}' | '\u{e0000}'..='\u{e0fff}')
 }
 
 /// The first `limit` bytes of `text`, at a character.

@@ -16,6 +16,7 @@ use super::transport::{Effect, INDEX, Patience, read_json};
 use super::{Client, ClientError};
 use crate::config::{ConfigValueView, KeyView};
 use crate::listing::{Page, Paging};
+use crate::target::{key_path};
 
 pub use represented::Represented;
 pub use views::RequestFilter;
@@ -164,5 +165,5 @@ fn seen(response: &Response) -> Result<u64, ClientError> {
 }
 
 fn value_path(namespace: &NamespacePath, key: &ConfigKey) -> String {
-    format!("/api/v1/config{}", namespace.join(key))
+    format!("/api/v1/config{}", key_path(namespace, key))
 }

@@ -11,6 +11,7 @@ use super::{Client, ClientError, Governed};
 use crate::config::{MetaPatch, WrittenView};
 use crate::draft::DraftWrittenView;
 use crate::publish_request::{PublishRequestView, RollbackBody};
+use crate::target::{key_path, META, suffixed_path};
 
 /// A value to be written.
 #[derive(Clone, Debug)]
@@ -54,7 +55,7 @@ impl Client {
         key: &ConfigKey,
         expected: Precondition,
     ) -> Result<WrittenView, ClientError> {
-        let call = self.write(Method::DELETE, format!("/api/v1/config{}", namespace.join(key)));
+        let call = self.write(Method::DELETE, format!("/api/v1/config{}", key_path(namespace, key)));
         self.change(&call.expecting(expected)).await
     }
 
@@ -65,7 +66,7 @@ impl Client {
         key: &ConfigKey,
         changes: &MetaPatch,
     ) -> Result<Governed<EntryMeta>, ClientError> {
-        let path = format!("/api/v1/config{}:meta", namespace.join(key));
+        let path = format!("/api/v1/config{}", suffixed_path(namespace, key, META));
         let call = self.write_json(Method::PATCH, path, changes)?;
         self.govern(&call).await
     }
@@ -89,7 +90,7 @@ impl Client {
         key: &ConfigKey,
         expected: Precondition,
     ) -> Result<(), ClientError> {
-        let call = self.write(Method::DELETE, format!("/api/v1/drafts{}", namespace.join(key)));
+        let call = self.write(Method::DELETE, format!("/api/v1/drafts{}", key_path(namespace, key)));
         self.transport.send(&call.expecting(expected)).await.map(drop)
     }
 
@@ -100,7 +101,7 @@ impl Client {
         key: &ConfigKey,
         body: &RollbackBody,
     ) -> Result<RolledBack, ClientError> {
-        let path = format!("/api/v1/rollback{}", namespace.join(key));
+        let path = format!("/api/v1/rollback{}", key_path(namespace, key));
         let call = self.write_json(Method::POST, path, body)?;
         let response = self.transport.send(&call).await?;
         if response.status() == StatusCode::ACCEPTED {
@@ -113,11 +114,15 @@ impl Client {
     fn write_new(&self, resource: &str, namespace: &NamespacePath, key: &ConfigKey, value: NewValue) -> Call {
         let (media_type, query, body) = match value {
             NewValue::Json(json) => (JSON, "", json.get().as_bytes().to_vec()),
+            // Nodes drop a byte-order mark from the start of a body.
+            NewValue::Text(text) if text.starts_with('\u{feff}') => {
+                (JSON, "", serde_json::Value::from(text).to_string().into_bytes())
+            }
             NewValue::Text(text) => ("text/plain", "", text.into_bytes()),
             NewValue::Binary(bytes) => ("application/octet-stream", "", bytes),
             NewValue::SecretRef(address) => ("text/plain", "?type=secret-ref", address.into_bytes()),
         };
-        let path = format!("/api/v1/{resource}{}{query}", namespace.join(key));
+        let path = format!("/api/v1/{resource}{}{query}", key_path(namespace, key));
         Call {
             media_type,
             body: Some(body),

@@ -45,28 +45,35 @@ fn a_path_has_at_most_sixteen_segments_and_512_bytes() {
 }
 
 #[test]
-fn a_key_is_one_segment_that_may_be_upper_case() {
-    let longest = "K".repeat(63);
-    for good in ["a", "A", "_", "0", "LOG_LEVEL", "_x_", "a.b-c", longest.as_str()] {
-        assert_eq!(key(good).as_str(), good);
+fn keys_beyond_those_of_the_first_release_need_cluster_version_2() {
+    for old in ["a", "A", "_", "0", "LOG_LEVEL", "_x_", "a.b-c", &"K".repeat(63)] {
+        assert_eq!((key(old).as_str(), key(old).cluster_version()), (old, 1));
     }
-    let too_long = "K".repeat(64);
-    for bad in [
-        "",
-        "-a",
-        "a-",
-        ".a",
-        "a.",
-        ".",
-        "..",
-        "a/b",
-        "/a",
-        "a b",
-        "ä",
-        "a\n",
-        too_long.as_str(),
+    let names = ["-a", "a-", ".env", "a.", "routes[0].id", "Logging:LogLevel", "$schema", "a>b", "a b", "größe"];
+    for new in names.into_iter().chain([&*"K".repeat(64), &*"K".repeat(253)]) {
+        assert_eq!((key(new).as_str(), key(new).cluster_version()), (new, 2));
+    }
+}
+
+#[test]
+fn the_error_of_a_bad_key_names_the_character() {
+    for (bad, reason) in [
+        ("", "is empty"),
+        (".", "is reserved"),
+        ("..", "is reserved"),
+        ("a/b", "contains \"/\""),
+        (" a", "a space"),
+        ("a ", "a space"),
+        ("a\n", "control character U+000A"),
+        ("a\0b", "control character U+0000"),
+        ("a\u{a0}b", "invisible character U+00A0"),
+        ("\u{feff}a", "invisible character U+FEFF"),
+        ("a\u{202e}b", "invisible character U+202E"),
+        ("gr\u{fffd}n", "U+FFFD; check the encoding"),
+        (&"ä".repeat(127), "254 bytes, the limit is 253"),
     ] {
-        assert!(ConfigKey::parse(bad).is_err(), "{bad:?}");
+        let message = ConfigKey::parse(bad).expect_err(bad).to_string();
+        assert!(message.contains(reason), "{message}");
     }
 }
 

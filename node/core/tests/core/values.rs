@@ -51,12 +51,32 @@ fn a_number_that_a_double_carries_is_kept() {
 }
 
 #[test]
+fn a_double_printed_with_17_digits_gets_its_shortest_form() {
+    for (given, canonical) in [
+        ("0.10000000000000001", "0.1"),
+        ("333333333.33333329", "333333333.3333333"),
+        ("-2.9999999999999997e-4", "-0.0003"),
+    ] {
+        assert_eq!(json(given).expect(given).to_json_text(), canonical);
+    }
+}
+
+#[test]
+fn a_trailing_comma_is_named() {
+    for given in ["{\"a\": 1,}", "[1,]"] {
+        let message = json(given).expect_err(given).to_string();
+        assert!(message.contains("trailing comma at line 1"), "{message}");
+    }
+}
+
+#[test]
 fn a_number_that_a_double_would_round_is_refused() {
     for given in [
         "18446744073709551617",
         "9007199254740993",
         "0.1000000000000000055511151231257827",
-        "333333333.33333329",
+        "9007199254740993.5",
+        "0.99999999999999999",
         "1e400",
         "-1e400",
         "1e-400",

@@ -98,7 +98,7 @@ impl Call {
         self.work.as_ref().map(Work::wait).transpose()
     }
 
-    /// The path with `/` and `:` as they are meant. Nothing else is percent-decoded, since nothing valid needs it.
+    /// The path with `/` and `:` as they are meant. Keys are decoded by `confman_api::target`.
     pub fn path(&self) -> &str {
         self.head.uri.path()
     }
@@ -246,7 +246,7 @@ impl Call {
 
 /// `uri` with the slashes and colons of its path that are percent-encoded; none if it has none. Clients that are generated
 /// from the description encode them, since a parameter is one segment to them. Done once, before anything looks at the
-/// path: whatever would still be encoded afterwards is refused.
+/// path: only a key may still be encoded afterwards.
 fn with_separators(uri: &Uri) -> Option<Uri> {
     let encoded = uri.path();
     // Nearly every path ends here, and costs one look.

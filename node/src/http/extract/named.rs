@@ -37,6 +37,14 @@ impl Target {
         }
     }
 
+    /// A path that names a key, whatever namespaces there are.
+    pub(crate) fn of_key(key: KeyTarget) -> Self {
+        Self {
+            namespace: None,
+            key: Some(key),
+        }
+    }
+
     /// What it names for `actor`, who wants to do `action` there. What they may not does not exist: a hidden namespace is
     /// looked for as a key, like any name that is not there.
     pub fn resolve(&self, namespaces: &Namespaces, actor: &Known, action: Action) -> Option<Named<'_>> {

@@ -59,18 +59,18 @@ pub(super) fn subject(app: &App, call: &Call) -> Result<Option<Subject>, Problem
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     // Malformed paths are refused before anything waits.
     let path = target::behind(call.path(), PREFIX);
-    let (path, wants_meta) = match path.strip_suffix(meta::SUFFIX) {
-        Some(path) => (path, true),
-        None => (path, false),
+    let (target, wants_meta) = match target::suffixed_key(path, meta::SUFFIX) {
+        Ok(Some(key)) => (Target::of_key(key), true),
+        // The root namespace has no metadata, like every other.
+        Err(_) if path == "/:meta" => return Err(not_found()),
+        Ok(None) => (Target::parse(path)?, false),
+        Err(problem) => return Err(problem),
     };
-    let target = Target::parse(path)?;
     let actor = call.actor()?;
     let may_read = |namespaces: &Namespaces| target.resolve(namespaces, actor, Action::ReadPublished).is_some();
     let seen = app.fresh_for(call, may_read).await?;
     let namespaces = app.reader.state().namespaces();
     match target.resolve(&namespaces, actor, Action::ReadPublished) {
-        // Only of a key something is said.
-        Some(Named::Namespace(_)) if wants_meta => Err(not_found()),
         Some(Named::Namespace(namespace)) => list::list(app, call, namespace, seen).await,
         Some(Named::Key(key)) if wants_meta => meta::read(app, key),
         Some(Named::Key(key)) => value(app, call, key, seen),

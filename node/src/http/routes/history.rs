@@ -21,13 +21,14 @@ use crate::http::response::reply;
 use crate::raft::read::Seen;
 
 const PREFIX: &str = "/api/v1/history";
-const DIFF: &str = ":diff";
 
 /// The versions of a key, or of `KEY:diff` the difference of two.
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let path = target::behind(call.path(), PREFIX);
-    let (path, is_diff) = path.strip_suffix(DIFF).map_or((path, false), |path| (path, true));
-    let key = target::key(path)?;
+    let (key, is_diff) = match target::suffixed_key(path, target::DIFF)? {
+        Some(key) => (key, true),
+        None => (target::key(path)?, false),
+    };
     let actor = call.actor()?;
     let may_read = |namespaces: &Namespaces| may(namespaces, actor, Action::ReadPublished, &key.namespace);
     let seen = app.fresh_for(call, may_read).await?;

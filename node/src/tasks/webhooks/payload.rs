@@ -6,6 +6,7 @@ mod teams;
 
 use confman_core::audit::AuditEvent;
 use confman_core::ids::ClusterId;
+use confman_core::text::is_invisible;
 use confman_core::webhook::{WebhookEvent, WebhookFormat};
 
 /// Longest text of one fact in a message for people, in characters.
@@ -119,8 +120,7 @@ impl EventFacts {
 /// `text` cut to [`MAX_FACT_CHARS`], with control and direction characters replaced.
 fn plain(text: &str) -> String {
     let shown = |character: char| {
-        let hides = character.is_control()
-            || matches!(character, '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}');
+        let hides = character.is_control() || is_invisible(character);
         if hides { char::REPLACEMENT_CHARACTER } else { character }
     };
     let mut plain: String = text.chars().take(MAX_FACT_CHARS).map(shown).collect();

@@ -9,6 +9,7 @@ use crate::client::public::{header, optional, path};
 use crate::client::transport::{Effect, read_bytes, read_text};
 use crate::client::{Client, ClientError};
 use crate::reading::{Representation, ViewRepresentation};
+use crate::target::{key_path};
 
 /// Header with the number of the version.
 const VERSION: &str = "confman-version";
@@ -45,7 +46,7 @@ impl Client {
         key: &ConfigKey,
         form: Representation,
     ) -> Result<Option<Represented>, ClientError> {
-        self.represented(format!("/api/v1/effective{}", namespace.join(key)), form)
+        self.represented(format!("/api/v1/effective{}", key_path(namespace, key)), form)
             .await
     }
 

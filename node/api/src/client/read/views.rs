@@ -12,6 +12,7 @@ use crate::effective::EffectiveValueView;
 use crate::history::{VersionDiffView, VersionView};
 use crate::listing::{Page, Paging};
 use crate::publish_request::{PublishRequestItem, PublishRequestView};
+use crate::target::{key_path, DIFF, suffixed_path};
 
 /// Which publish requests are listed; the default is all that the caller may read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -59,7 +60,7 @@ impl Client {
         namespace: &NamespacePath,
         key: &ConfigKey,
     ) -> Result<Option<EffectiveValueView>, ClientError> {
-        let path = format!("/api/v1/effective{}", namespace.join(key));
+        let path = format!("/api/v1/effective{}", key_path(namespace, key));
         optional(self.get(self.fresh().behind(&path)).await)
     }
 
@@ -72,7 +73,7 @@ impl Client {
         values: bool,
         paging: &Paging,
     ) -> Result<Option<Page<VersionView>>, ClientError> {
-        let path = format!("/api/v1/history{}", namespace.join(key));
+        let path = format!("/api/v1/history{}", key_path(namespace, key));
         let query = self.fresh().flag("values", values).page(paging);
         optional(self.get(query.behind(&path)).await)
     }
@@ -85,7 +86,7 @@ impl Client {
         key: &ConfigKey,
         (from, to): (Option<u64>, Option<u64>),
     ) -> Result<Option<VersionDiffView>, ClientError> {
-        let path = format!("/api/v1/history{}:diff", namespace.join(key));
+        let path = format!("/api/v1/history{}", suffixed_path(namespace, key, DIFF));
         let query = self.fresh().with("from", from).with("to", to);
         optional(self.get(query.behind(&path)).await)
     }
@@ -98,7 +99,7 @@ impl Client {
 
     /// The draft of a key; none when there is none.
     pub async fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<DraftView>, ClientError> {
-        let path = format!("/api/v1/drafts{}", namespace.join(key));
+        let path = format!("/api/v1/drafts{}", key_path(namespace, key));
         optional(self.get(self.fresh().behind(&path)).await)
     }
 

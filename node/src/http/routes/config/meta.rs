@@ -20,7 +20,7 @@ use crate::http::extract::call::{Call, not_found, storage_problem};
 use crate::http::response::reply;
 
 /// The suffix of the path.
-pub const SUFFIX: &str = ":meta";
+pub const SUFFIX: &str = target::META;
 
 /// How often a change is made once more because somebody else has changed the same key in between.
 const MOST_TRIES: u32 = 8;
@@ -39,13 +39,12 @@ fn said(app: &App, KeyTarget { namespace, key }: &KeyTarget) -> Result<EntryMeta
 /// Changes the fields that the body names (RFC 7396); what clears `final` or a pin waits for others.
 pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let path = target::behind(call.path(), PREFIX);
-    let path = path.strip_suffix(SUFFIX).ok_or_else(|| {
+    let target = target::suffixed_key(path, SUFFIX)?.ok_or_else(|| {
         let detail = "only what is said about a key is patched: the path must end with :meta";
         Problem::new(ProblemType::InvalidPath, detail)
             .field("path")
             .limit("…/{key}:meta")
     })?;
-    let target = target::key(path)?;
     let incoming = write::begin(app, call, body, Action::Govern, &target.namespace).await?;
     let changes: MetaPatch = body::parse_request(&incoming.bytes)?;
     for _ in 0..MOST_TRIES {
