@@ -10,7 +10,7 @@ metadata:
     {{- include "confman.labels" . | nindent 4 }}
 rules:
   - apiGroups: [confman.io]
-    resources: [confmanclusters, confignamespaces, publishrequests]
+    resources: [confmanclusters, confignamespaces, configsets, publishrequests]
     verbs: [get, list, watch]
   {{- include "confman.loginRules" . | nindent 2 }}
 ---

@@ -2,7 +2,9 @@
 
 use confman_crds::{ConfigNamespace, ConfigSet, ConfigSetStatus, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::World;
+use k8s_openapi::api::rbac::v1::RoleBinding;
 use serde_json::json;
 
 use crate::cluster::Cluster;
@@ -143,6 +145,31 @@ async fn edits_reverts_drift_and_pruning_are_each_one_reviewed_request() {
     team.publish(&["/other"]).await;
     assert_shows(&team.run("kubectl delete configset app rival"), 0, &[]);
     assert_shows(&team.run("kubectl confman get payments"), 0, &["adopted", "db-1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_role_confman_view_is_enough_to_plan_a_config_set() {
+    let team = Team::new().await;
+    let bindings = team.cluster.world.api::<RoleBinding>("admin").await;
+    for role in ["confman-edit", "confman-reviewer"] {
+        bindings.must_delete(role).await;
+    }
+    eventually("ada has only confman-view", async || {
+        let rights = ["create configsets", "approve confignamespaces"];
+        let answers = rights.map(|right| team.run(&format!("kubectl auth can-i {right}")));
+        if answers.iter().all(|(_, code)| *code == Some(1)) {
+            Ok(())
+        } else {
+            Err(answers)
+        }
+    })
+    .await;
+    team.write("app", r#"values: {"routes[0].id": db-1}"#);
+    assert_shows(
+        &team.run("kubectl confman diff -f config"),
+        0,
+        &["routes[0].id", "+\"db-1\""],
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
