@@ -86,14 +86,12 @@ fn decode_key(text: &str) -> Result<Cow<'_, str>, Problem> {
     };
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     let decoded = percent_decode_str(name).decode_utf8().ok();
-    match decoded.filter(|decoded| name.split('%').skip(1).all(is_escape) && !decoded.contains('/')) {
-        Some(name) => Ok(format!("{parent}/{name}").into()),
-        None => {
-            let detail = "the key is not percent-encoded UTF-8; write a % as %25";
-            let problem = Problem::new(ProblemType::InvalidPath, detail);
-            Err(problem.field("key").limit(ConfigKey::RULE))
-        }
-    }
+    let name = decoded.filter(|decoded| name.split('%').skip(1).all(is_escape) && !decoded.contains('/'));
+    name.map(|name| format!("{parent}/{name}").into()).ok_or_else(|| {
+        let detail = "the key is not percent-encoded UTF-8; write a % as %25";
+        let problem = Problem::new(ProblemType::InvalidPath, detail);
+        problem.field("key").limit(ConfigKey::RULE)
+    })
 }
 
 fn split_key(text: &str) -> Result<KeyTarget, Problem> {
@@ -145,12 +143,25 @@ mod tests {
     #[test]
     fn a_key_and_a_suffix_are_never_confused() {
         let namespace = NamespacePath::parse("/shop").expect("a path");
-        for name in ["a", "a:b", "a:meta", "a:diff", "a:key", ":key:meta", "a%3Ameta", "r[0] ?#+ü", "..."] {
+        for name in [
+            "a",
+            "a:b",
+            "a:meta",
+            "a:diff",
+            "a:key",
+            ":key:meta",
+            "a%3Ameta",
+            "r[0] ?#+ü",
+            "...",
+        ] {
             let target = KeyTarget {
                 namespace: namespace.clone(),
                 key: ConfigKey::parse(name).expect("a key"),
             };
-            let (plain, meta) = (key_path(&namespace, &target.key), suffixed_path(&namespace, &target.key, META));
+            let (plain, meta) = (
+                key_path(&namespace, &target.key),
+                suffixed_path(&namespace, &target.key, META),
+            );
             // As sent, as a generated client sends it, and as a proxy may pass it on.
             for (from, to) in [("", ""), (":", "%3A"), ("%3A", ":")] {
                 let (plain, meta) = (plain.replace(from, to), meta.replace(from, to));

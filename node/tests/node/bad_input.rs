@@ -177,7 +177,7 @@ async fn a_wrong_write_changes_nothing() {
     }
     let deep = put().body("application/json", "[".repeat(65) + &"]".repeat(65)).await;
     assert_eq!(deep.problem().limit.as_deref(), Some("64 levels"));
-    let bytes = put().body("text/plain", vec![0xff, 0xfe]).await;
+    let bytes = put().body("text/plain", vec![0xff, 0xfd]).await;
     assert_eq!(bytes.problem().status, 400, "text is UTF-8");
     let large = put().body("text/plain", vec![b'x'; 1_048_577]).await.problem();
     assert_eq!((large.status, large.limit.as_deref()), (413, Some("1048576 bytes")));

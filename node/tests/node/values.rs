@@ -20,6 +20,34 @@ async fn site() -> (Cluster, Api) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_body_is_decoded_by_its_byte_order_mark_or_charset() {
+    let (_cluster, api) = site().await;
+    let put = async |media_type, body: &[u8]| api.call(Method::PUT, "/config/apps/v").body(media_type, body).await;
+    for (media_type, body, expected) in [
+        (
+            "application/json",
+            &b"\xef\xbb\xbf{\"limit\": 1000}\r\n"[..],
+            r#"{"limit":1000}"#,
+        ),
+        ("application/json", b"\xff\xfe[\x001\x00]\x00", "[1]"),
+        ("text/plain; charset=utf-16le", b"h\0i\0", "hi"),
+        ("text/plain;Charset=\"ISO-8859-1\"", b"Z\xfcrich", "Zürich"),
+        ("text/plain", b"\xef\xbb\xbfplain", "plain"),
+        ("text/plain; charset=binary", b"ascii", "ascii"),
+    ] {
+        put(media_type, body).await.assert_status(200);
+        let read = api.get("/config/apps/v").header("accept", "text/plain").await;
+        assert_eq!(read.text, expected, "{media_type}");
+    }
+    put("text/plain; charset=klingon", b"h\0i\0").await.assert_status(415);
+    put("text/plain; charset=utf-16le", b"odd").await.assert_status(400);
+    put("application/octet-stream", b"\xef\xbb\xbf")
+        .await
+        .assert_status(200);
+    assert_eq!(api.get("/config/apps/v").await.json()["value"], "77u/");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_value_has_four_representations_and_one_digest() {
     let (_cluster, api) = site().await;
     let call = api.call(Method::PUT, "/config/apps/limits");

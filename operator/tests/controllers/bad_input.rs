@@ -189,11 +189,16 @@ async fn wrong_fields_are_named() {
     assert!(message.starts_with("spec.json: "), "{message}");
     let mut key = request_spec("v1");
     key.key = "no/key".to_owned();
-    let error = world
+    key.requested_by = Some(by(&request_spec("v1"), "key"));
+    world
         .create_request_of("key", key)
         .await
-        .expect_err("the definition refuses it");
-    assert!(error.to_string().contains("spec.key"), "{error}");
+        .expect("the CRD has no pattern for it");
+    let message = world.wait_reason("key", "InvalidSpec").await;
+    assert!(
+        message.starts_with(r#"spec.key: the key "no/key" contains "/""#),
+        "{message}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

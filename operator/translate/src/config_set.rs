@@ -331,12 +331,19 @@ mod tests {
     }
 
     #[test]
+    fn keys_that_would_not_fit_into_the_status_are_refused() {
+        let values: Value = (0..600).map(|number| (format!("{number:0250}"), json!(1))).collect();
+        let error = desired(&set(json!({"values": values}), Value::Null).spec).expect_err("too large");
+        assert!(error.to_string().contains("the keys have 150000 bytes"), "{error}");
+    }
+
+    #[test]
     fn every_invalid_entry_is_listed() {
-        let spec = json!({"values": {"a b": 1, "n": [null], "twice": 1}, "secretRefs": {"s": "plain"},
+        let spec = json!({"values": {"a/b": 1, "n": [null], "twice": 1}, "secretRefs": {"s": "plain"},
             "binaryValues": {"twice": "AA==", "z": "?"}});
         let error = desired(&set(spec, Value::Null).spec).expect_err("invalid").to_string();
         for field in [
-            "values.a b",
+            "values.a/b",
             "values.n",
             "secretRefs.s",
             "binaryValues.twice",

@@ -57,8 +57,16 @@ fn key_changes(given: &[ChangeSpec]) -> Result<Vec<KeyChange>, FieldError> {
     Ok(changes)
 }
 
-/// Refuses values that together do not fit into one object.
+/// Most bytes of all keys of one object. Its status repeats them, and etcd stores 1.5 MiB.
+const MAX_KEY_BYTES: usize = 128 * 1024;
+
+/// Refuses keys and values that together do not fit into one object.
 pub(crate) fn check_total_size(field: &str, changes: &[KeyChange]) -> Result<(), FieldError> {
+    let key_bytes: usize = changes.iter().map(|change| change.key.as_str().len()).sum();
+    if key_bytes > MAX_KEY_BYTES {
+        let detail = format!("the keys have {key_bytes} bytes, the limit is {MAX_KEY_BYTES}; split the change");
+        return Err(FieldError::new(field, detail));
+    }
     let values = changes.iter().filter_map(|change| change.value.as_ref());
     let actual: usize = values.map(|value| value.canonical_bytes().len()).sum();
     let limit = RequestSpec::MAX_OBJECT_BYTES;

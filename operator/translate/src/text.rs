@@ -1,6 +1,6 @@
 //! Text that others wrote, as people may read it before they agree to it.
 
-use confman_core::text::is_invisible;
+use confman_api::text::is_invisible;
 
 /// `line` with every character escaped that a terminal obeys or that nobody sees: nothing in it can hide, or turn around, a part of
 /// what somebody is about to approve (<https://trojansource.codes>). Only tabs stay.

@@ -1,5 +1,6 @@
 //! Bodies: bounded before they are read, read before they are parsed, and named by field when they are wrong.
 
+use std::borrow::Cow;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use bytes::Bytes;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::{limits, validation};
 use confman_core::value::{ConfigValue, ValueError};
+use confman_formats::DecodeError;
 use garde::Validate;
 use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
@@ -29,6 +31,34 @@ pub async fn read(call: &Call, body: Body) -> Result<Bytes, Problem> {
     let bytes = receive(call, body).await?;
     proof::check_body(&call.caller, &bytes)?;
     Ok(bytes)
+}
+
+/// A body of text or JSON as UTF-8 without a byte-order mark; any other body as it is.
+pub(crate) fn to_utf8(headers: &HeaderMap, bytes: Bytes) -> Result<Bytes, Problem> {
+    if !media_type(headers).is_some_and(|kind| kind == "text/plain" || kind.ends_with("json")) {
+        return Ok(bytes);
+    }
+    match confman_formats::decode(&bytes, charset(headers)).map(|decoded| decoded.text) {
+        Ok(Cow::Borrowed(text)) => Ok(bytes.slice_ref(text.as_bytes())),
+        Ok(Cow::Owned(text)) => Ok(text.into()),
+        // ASCII is the same in every charset that a label may have been meant for.
+        Err(DecodeError::UnknownCharset(_)) if bytes.is_ascii() && !bytes.contains(&0) => Ok(bytes.clone()),
+        Err(error @ DecodeError::UnknownCharset(_)) => {
+            Err(Problem::new(ProblemType::UnsupportedMediaType, error.to_string())
+                .field("Content-Type")
+                .limit("a charset such as utf-8, utf-16le or iso-8859-1"))
+        }
+        Err(DecodeError::Malformed { encoding, line }) => Err(invalid(format!(
+            "the body is not {encoding} in line {line}; name its charset in Content-Type"
+        ))),
+    }
+}
+
+fn charset(headers: &HeaderMap) -> Option<&str> {
+    let parameters = headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').skip(1);
+    let mut parameters = parameters.filter_map(|parameter| parameter.split_once('='));
+    let (_, label) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
+    Some(label.trim().trim_matches('"'))
 }
 
 async fn receive(call: &Call, body: Body) -> Result<Bytes, Problem> {
@@ -78,6 +108,15 @@ pub async fn read_request<T: DeserializeOwned + Validate<Context = ()>>(call: &C
     read_json(call, body).await.and_then(validated)
 }
 
+/// Like [`read_request`], for a handler that has [`read`] the body and needs its bytes again.
+pub(crate) fn peek_request<T: DeserializeOwned + Validate<Context = ()>>(
+    call: &Call,
+    bytes: &Bytes,
+) -> Result<T, Problem> {
+    expect_json(call.headers())?;
+    parse_request(&to_utf8(call.headers(), bytes.clone())?)
+}
+
 /// Parses a JSON body of a `confman-api` type and validates it.
 pub fn parse_request<T: DeserializeOwned + Validate<Context = ()>>(bytes: &[u8]) -> Result<T, Problem> {
     parse_json(bytes).and_then(validated)
@@ -90,7 +129,7 @@ fn validated<T: Validate<Context = ()>>(body: T) -> Result<T, Problem> {
 /// Reads a JSON body of a `confman-core` type, which the state machine validates.
 pub async fn read_json<T: DeserializeOwned>(call: &Call, body: Body) -> Result<T, Problem> {
     expect_json(call.headers())?;
-    parse_json(&read(call, body).await?)
+    parse_json(&to_utf8(call.headers(), read(call, body).await?)?)
 }
 
 /// Parses a JSON object of type `T`, naming the field that is wrong.

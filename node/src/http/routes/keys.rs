@@ -33,8 +33,7 @@ fn place(record: &ApiKeyRecord) -> NamespacePath {
 /// first one is known to nobody any more.
 pub async fn issue(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(call, body).await?;
-    body::expect_json(call.headers())?;
-    let asked: IssueKeyBody = body::parse_request(&bytes)?;
+    let asked: IssueKeyBody = body::peek_request(call, &bytes)?;
     let (text, record) = made(call, asked)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Govern, &place(&record)).await?;
     if app.authenticator.has_file_key(&record.name) {

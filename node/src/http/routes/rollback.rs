@@ -30,13 +30,12 @@ pub async fn roll_back(app: &App, call: &Call, body: Body) -> Result<Response<Bo
 /// The key is in the body.
 pub async fn roll_back_named(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(call, body).await?;
-    body::expect_json(call.headers())?;
     let NamedRollbackBody {
         namespace,
         key,
         to_version,
         comment,
-    } = body::parse_request(&bytes)?;
+    } = body::peek_request(call, &bytes)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Rollback, &namespace).await?;
     let asked = RollbackBody { to_version, comment };
     propose(app, incoming, KeyTarget { namespace, key }, asked).await

@@ -82,6 +82,7 @@ pub async fn begin(
     let bytes = body::read(call, body).await?;
     let mut origin = call.origin()?;
     origin.idempotency = idempotency(call, &actor, &bytes)?;
+    let bytes = body::to_utf8(call.headers(), bytes)?;
     Ok(Incoming { actor, bytes, origin })
 }
 
@@ -100,6 +101,7 @@ async fn retry(app: &App, call: &Call, body: Body, actor: Actor) -> Result<Optio
     let is_same = origin
         .idempotency
         .is_some_and(|asked| asked.fingerprint == record.fingerprint);
+    let bytes = body::to_utf8(call.headers(), bytes)?;
     Ok((is_same && now() <= record.ends_at).then_some(Incoming { actor, bytes, origin }))
 }
 

@@ -33,7 +33,7 @@ pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
     // The body names the namespace, so it is read before anyone can say who may.
     let bytes = body::read(call, body).await?;
     body::expect_json(call.headers())?;
-    let (asked, is_list) = parse(&bytes)?;
+    let (asked, is_list) = parse(&body::to_utf8(call.headers(), bytes.clone())?)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Submit, &asked.namespace).await?;
     let changes = match (asked.changes, &asked.reverts, asked.restore_to) {
         (Some(changes), None, None) => changes_of(app, &asked.namespace, changes, is_list).await?,
