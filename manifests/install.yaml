@@ -1299,6 +1299,34 @@ spec:
                           minLength: 1
                           nullable: true
                           type: string
+                        console:
+                          description: Offers this issuer as a login in the web console.
+                          nullable: true
+                          properties:
+                            clientId:
+                              description: The client ID. It must also be in `audiences`.
+                              maxLength: 256
+                              minLength: 1
+                              type: string
+                            origins:
+                              description: Other https origins that the login calls, such as a token endpoint on another host.
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 16
+                              type: array
+                            scopes:
+                              description: 'The scopes to request besides `openid`. Default: `profile` and `email`.'
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 16
+                              type: array
+                          required:
+                          - clientId
+                          type: object
                         groupsClaim:
                           description: Claim with the list of groups; no groups when not given.
                           maxLength: 256
@@ -1462,6 +1490,13 @@ spec:
                 description: Reverse proxies in front of the nodes, and the proxy for their outgoing requests.
                 nullable: true
                 properties:
+                  consoleUrl:
+                    description: Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
+                    maxLength: 300
+                    minLength: 1
+                    nullable: true
+                    pattern: ^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/|/ui/?)?$
+                    type: string
                   egressProxy:
                     description: HTTP proxy for OIDC signing keys, webhooks and backups. Peers, loopback, Services and cloud credential endpoints bypass it.
                     nullable: true
@@ -3159,9 +3194,8 @@ spec:
                       type: string
                     key:
                       description: The key.
-                      maxLength: 63
+                      maxLength: 253
                       minLength: 1
-                      pattern: ^[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?$
                       type: string
                     operation:
                       description: '`Put` (default), `Delete` or `Rollback`.'
@@ -3234,9 +3268,8 @@ spec:
                 nullable: true
                 type: string
               key:
-                description: 'The key: one path segment of at most 63 bytes; upper case and `_` are allowed.'
-                maxLength: 63
-                pattern: ^[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?$
+                description: 'The key: up to 253 bytes of visible characters and inner spaces, without `/`.'
+                maxLength: 253
                 type: string
               namespaceRef:
                 description: The `ConfigNamespace` in the same Kubernetes namespace.
@@ -3909,7 +3942,7 @@ metadata:
     app.kubernetes.io/part-of: confman
 rules:
   - apiGroups: [confman.io]
-    resources: [confmanclusters, confignamespaces, publishrequests]
+    resources: [confmanclusters, confignamespaces, configsets, publishrequests]
     verbs: [get, list, watch]
   - apiGroups: [confman.io]
     resources: [confmanlogins]

@@ -126,6 +126,27 @@ pub struct Issuer {
     /// With `usernameClaim: email`, whether tokens without `email_verified` are rejected. Default: true. Entra ID needs false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub require_email_verified: Option<bool>,
+    /// Offers this issuer as a login in the web console.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
+    pub console: Option<ConsoleClient>,
+}
+
+/// A public OIDC client that uses PKCE. Register the console's `/ui/callback` as its redirect URI.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+#[serde(rename_all = "camelCase")]
+pub struct ConsoleClient {
+    /// The client ID. It must also be in `audiences`.
+    #[garde(length(chars, min = 1, max = 256))]
+    pub client_id: String,
+    /// The scopes to request besides `openid`. Default: `profile` and `email`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
+    pub scopes: Vec<String>,
+    /// Other https origins that the login calls, such as a token endpoint on another host.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
+    pub origins: Vec<String>,
 }
 
 /// Whom an issuer authenticates.

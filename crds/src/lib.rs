@@ -32,7 +32,7 @@ pub use cluster::{
 };
 pub use config_set::{ConfigSet, ConfigSetEdit, ConfigSetSpec, ConfigSetStatus};
 pub use delegation::Delegation;
-pub use identity::{Humans, Identity, IdentityPreset, Issuer, IssuerSubjects};
+pub use identity::{ConsoleClient, Humans, Identity, IdentityPreset, Issuer, IssuerSubjects};
 pub use login::{ConfmanLogin, ConfmanLoginSpec, ConfmanLoginStatus, LoginUser};
 pub use namespace::{
     ClusterRef, ConfigNamespace, ConfigNamespaceSpec, ConfigNamespaceStatus, DeletionPolicy, PendingGovernance, Roles,

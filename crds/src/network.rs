@@ -23,6 +23,11 @@ pub struct NetworkSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub egress_proxy: Option<EgressProxy>,
+    /// Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/|/ui/?)?$"))]
+    #[garde(length(chars, min = 1, max = 300))]
+    pub console_url: Option<String>,
 }
 
 /// An HTTP proxy that supports `CONNECT`.

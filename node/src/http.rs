@@ -7,7 +7,7 @@ pub mod response;
 pub mod router;
 pub mod routes;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use confman_api::problem::{Problem, ProblemType};
@@ -92,6 +92,8 @@ pub struct App {
     pub bodies: Shares<Principal>,
     /// Exports and verifications of the audit that may read at once.
     pub audit_walks: Arc<Semaphore>,
+    /// Set in dev mode only.
+    pub sample_users: OnceLock<routes::console::SampleUsers>,
     /// When the node started.
     pub started: Instant,
     /// Set when the node begins to stop: it is not ready any more.

@@ -355,6 +355,34 @@ spec:
                           minLength: 1
                           nullable: true
                           type: string
+                        console:
+                          description: Offers this issuer as a login in the web console.
+                          nullable: true
+                          properties:
+                            clientId:
+                              description: The client ID. It must also be in `audiences`.
+                              maxLength: 256
+                              minLength: 1
+                              type: string
+                            origins:
+                              description: Other https origins that the login calls, such as a token endpoint on another host.
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 16
+                              type: array
+                            scopes:
+                              description: 'The scopes to request besides `openid`. Default: `profile` and `email`.'
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 16
+                              type: array
+                          required:
+                          - clientId
+                          type: object
                         groupsClaim:
                           description: Claim with the list of groups; no groups when not given.
                           maxLength: 256
@@ -518,6 +546,13 @@ spec:
                 description: Reverse proxies in front of the nodes, and the proxy for their outgoing requests.
                 nullable: true
                 properties:
+                  consoleUrl:
+                    description: Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
+                    maxLength: 300
+                    minLength: 1
+                    nullable: true
+                    pattern: ^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/|/ui/?)?$
+                    type: string
                   egressProxy:
                     description: HTTP proxy for OIDC signing keys, webhooks and backups. Peers, loopback, Services and cloud credential endpoints bypass it.
                     nullable: true

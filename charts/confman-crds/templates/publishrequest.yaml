@@ -95,9 +95,8 @@ spec:
                       type: string
                     key:
                       description: The key.
-                      maxLength: 63
+                      maxLength: 253
                       minLength: 1
-                      pattern: ^[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?$
                       type: string
                     operation:
                       description: '`Put` (default), `Delete` or `Rollback`.'
@@ -170,9 +169,8 @@ spec:
                 nullable: true
                 type: string
               key:
-                description: 'The key: one path segment of at most 63 bytes; upper case and `_` are allowed.'
-                maxLength: 63
-                pattern: ^[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?$
+                description: 'The key: up to 253 bytes of visible characters and inner spaces, without `/`.'
+                maxLength: 253
                 type: string
               namespaceRef:
                 description: The `ConfigNamespace` in the same Kubernetes namespace.

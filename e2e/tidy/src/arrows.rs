@@ -13,6 +13,7 @@ use super::Finding;
 const ALLOWED: &[(&str, &[&str])] = &[
     ("confman-core", &[]),
     ("confman-api", &["confman-core"]),
+    ("confman-console", &[]),
     ("confman-schema", &["confman-api", "confman-core"]),
     ("confman-formats", &["confman-core"]),
     ("confman-replication", &["confman-core"]),
@@ -22,6 +23,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "confman-node",
         &[
             "confman-api",
+            "confman-console",
             "confman-core",
             "confman-formats",
             "confman-replication",
@@ -37,7 +39,13 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     (
         "kubectl-confman",
-        &["confman-api", "confman-crds", "confman-formats", "confman-translate"],
+        &[
+            "confman-api",
+            "confman-console",
+            "confman-crds",
+            "confman-formats",
+            "confman-translate",
+        ],
     ),
     ("confman-audit-verifier", &[]),
     ("confman-tidy", &[]),

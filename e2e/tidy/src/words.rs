@@ -33,9 +33,14 @@ const CONFLICT: [&str; 3] = [
 /// Files that tools write and that name registries by their nature.
 const GENERATED: [&str; 2] = ["Cargo.lock", "go.sum"];
 
+/// The built console, which is mostly other people's code.
+const BUNDLE: &str = "node/console/dist/";
+
 /// Every banned word, by line.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
-    let written = files.iter().filter(|file| !GENERATED.contains(&file.name()));
+    let written = files
+        .iter()
+        .filter(|file| !GENERATED.contains(&file.name()) && !file.path.starts_with(BUNDLE));
     written.flat_map(check_file).collect()
 }
 

@@ -11,6 +11,7 @@ mod projection;
 mod public;
 mod query;
 mod read;
+mod relay;
 #[cfg(test)]
 mod tests;
 mod transport;
@@ -28,6 +29,8 @@ pub use courier::{CourierClient, CourierOptions};
 pub use login::{Login, LoginKey, LoginProvider, Session};
 pub use public::{Client, ClientOptions, Credential, Governed};
 pub use read::{KeyFilter, Represented, RequestFilter, Waited, WaitedChange};
+/// The body of a [relayed](Client::relay) response.
+pub use reqwest::Body as RelayBody;
 pub use watch::{Watch, WatchOptions, Watched};
 pub use write::{NewValue, RolledBack};
 

@@ -2,9 +2,14 @@
 
 pub mod settings;
 
+use std::sync::Arc;
+
 use self::settings::{NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
-use confman_core::namespace::{Claim, ConfigNamespace, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow};
+use confman_core::namespace::{
+    Claim, ConfigNamespace, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow, each, effective_channels,
+    effective_workflow, inherited,
+};
 use confman_core::principal::Principal;
 use garde::Validate;
 use serde::{Deserialize, Serialize};
@@ -42,9 +47,40 @@ pub struct NamespaceView {
     /// Who changed it last.
     #[schema(value_type = String)]
     pub updated_by: Principal,
+    /// What applies there, with its ancestors' settings. Absent from nodes of version 0.1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effective: Option<EffectiveSettingsView>,
+}
+
+/// What applies in a namespace, with its ancestors' settings.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct EffectiveSettingsView {
+    /// The strictest workflow of the namespace and its ancestors. `channels` is always set.
+    #[schema(value_type = WorkflowSchema)]
+    pub workflow: Workflow,
+    /// The ancestors whose values, roles and schemas it inherits, nearest first.
+    #[schema(value_type = Vec<String>)]
+    pub inherits_from: Vec<NamespacePath>,
 }
 
 impl NamespaceView {
+    /// The view of `namespace` with its effective settings; `lineage` is the namespace and its ancestors, nearest first.
+    pub fn within(namespace: &ConfigNamespace, lineage: &[Arc<ConfigNamespace>]) -> Self {
+        let ancestors = inherited(each(lineage)).skip(1);
+        let effective = EffectiveSettingsView {
+            workflow: Workflow {
+                channels: Some(effective_channels(each(lineage))),
+                ..effective_workflow(each(lineage))
+            },
+            inherits_from: ancestors.map(|ancestor| ancestor.path.clone()).collect(),
+        };
+        Self {
+            effective: Some(effective),
+            ..Self::of(namespace)
+        }
+    }
+
     /// The view of `namespace`.
     pub fn of(namespace: &ConfigNamespace) -> Self {
         let ConfigNamespace {
@@ -68,6 +104,7 @@ impl NamespaceView {
             created_at: *created_at,
             created_by: created_by.clone(),
             updated_at: *updated_at,
+            effective: None,
             updated_by: updated_by.clone(),
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
+use confman_core::outcome::Rejection;
 use confman_core::principal::Principal;
 use confman_core::publish_request::{
     GovernanceChange, Operation, PublishRequest, RequestState, Step, StepKind, Subject,
@@ -128,6 +129,50 @@ pub struct ReviewView {
     /// Who else sees the change, while the request is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub impact: Option<ImpactView>,
+    /// What the caller may not do with it, while the request is open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refusals: Option<RefusalsView>,
+}
+
+/// Why each decision would be refused to the caller now; absent where it would not. The content is validated only when
+/// the decision is made.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct RefusalsView {
+    /// Why they may not approve.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub approve: Option<RefusalView>,
+    /// Why they may not reject.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reject: Option<RefusalView>,
+    /// Why they may not publish.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub publish: Option<RefusalView>,
+    /// Why they may not withdraw.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub withdraw: Option<RefusalView>,
+}
+
+/// One reason to refuse.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RefusalView {
+    /// Its name, as in the `rejection` of a problem.
+    #[schema(example = "selfApproval")]
+    pub code: String,
+    /// The reason in words.
+    pub message: String,
+}
+
+impl RefusalView {
+    /// The view of `rejection`.
+    pub fn of(rejection: &Rejection) -> Self {
+        let json = serde_json::to_value(rejection).unwrap_or_default();
+        let tag = json.as_object().and_then(|tagged| tagged.keys().next());
+        Self {
+            code: tag.map(String::as_str).or(json.as_str()).unwrap_or_default().to_owned(),
+            message: rejection.to_string(),
+        }
+    }
 }
 
 /// The descendant namespaces whose effective values a request changes.

@@ -5,12 +5,14 @@ mod commands;
 mod context;
 mod governance;
 mod journal;
+mod permission;
 mod repeat;
 mod steps;
 mod validation;
 mod workflow;
 
 use context::{Context, Stop};
+pub use permission::decision_refusal;
 
 use crate::ids::LogPosition;
 use crate::outcome::{Outcome, Rejection};

@@ -93,6 +93,41 @@ pub struct Issuer {
     /// Whether a token without `email_verified` is refused when the user name is its `email`. `false` is always refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub require_email_verified: Option<bool>,
+    /// The client that the web console logs in with; none: the console does not offer this issuer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub console: Option<ConsoleClient>,
+}
+
+/// A public OIDC client for the authorization code flow with PKCE.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ConsoleClient {
+    /// Its ID; one of the issuer's audiences.
+    pub client_id: String,
+    /// The scopes to request besides `openid`. Default: `profile` and `email`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub scopes: Vec<String>,
+    /// The https origins that the login calls besides the issuer's, such as that of its token endpoint.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub origins: Vec<String>,
+}
+
+impl ConsoleClient {
+    /// Every scope to request.
+    pub fn requested_scopes(&self) -> Vec<String> {
+        let defaults = ["profile", "email"].into_iter().filter(|_| self.scopes.is_empty());
+        let given = self
+            .scopes
+            .iter()
+            .map(String::as_str)
+            .filter(|scope| *scope != "openid");
+        ["openid"]
+            .into_iter()
+            .chain(defaults)
+            .chain(given)
+            .map(str::to_owned)
+            .collect()
+    }
 }
 
 impl Issuer {
@@ -239,8 +274,11 @@ impl Identity {
 
     /// The cluster version that these settings need.
     pub fn cluster_version(&self) -> u16 {
-        let is_new =
-            |issuer: &Issuer| issuer.subjects == IssuerSubjects::Machines || issuer.require_email_verified.is_some();
+        let is_new = |issuer: &Issuer| {
+            issuer.subjects == IssuerSubjects::Machines
+                || issuer.require_email_verified.is_some()
+                || issuer.console.is_some()
+        };
         if self.preset.is_some() || self.needs_preset() || self.issuers.iter().any(is_new) {
             return 2;
         }

@@ -229,6 +229,7 @@ impl Server {
             keys: IssuerKeys::Discovery,
             ca_pem: Some(self.ca_pem.clone()),
             require_email_verified: None,
+            console: None,
         }
     }
 

@@ -176,6 +176,7 @@ fn issuer(url: &str, jwks: String) -> Result<Issuer, FolderError> {
         keys: IssuerKeys::Inline(jwks),
         ca_pem: None,
         require_email_verified: None,
+        console: None,
     };
     let alone = Identity {
         issuers: vec![issuer.clone()],

@@ -184,6 +184,9 @@ pub struct WebhookArgs {
     /// PEM file with the CAs that vouch for receivers, instead of the system's.
     #[arg(long, env = "CONFMAN_WEBHOOK_CA_FILE")]
     pub webhook_ca_file: Option<PathBuf>,
+    /// Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
+    #[arg(long, env = "CONFMAN_CONSOLE_URL", value_parser = webhooks::payload::console_origin)]
+    pub console_url: Option<String>,
 }
 
 impl WebhookArgs {
@@ -197,6 +200,7 @@ impl WebhookArgs {
                 allow_loopback,
             },
             ca_file: self.webhook_ca_file,
+            console_url: self.console_url,
         }
     }
 }

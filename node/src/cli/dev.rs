@@ -129,7 +129,11 @@ pub async fn start(folder: &Path, port: u16, key: &str, webhooks: webhooks::Opti
     })
     .await
     .context("the node cannot start")?;
-    bootstrap(&node, cluster_id, &People::of(folder)?).await?;
+    let people = People::of(folder)?;
+    bootstrap(&node, cluster_id, &people).await?;
+    node.app()
+        .sample_users
+        .get_or_init(|| Box::new(move || people.sample_users()));
     Ok(node)
 }
 
@@ -198,7 +202,8 @@ fn print_welcome(node: &Node, folder: &Path, key: &str, people: &People, samples
         out,
         "Confman is ready at {url}; data in {}\n\
          API key with every right: {key}\n\
-         Metrics at http://{}/metrics\n\n\
+         Metrics at http://{}/metrics\n\
+         Console: {url}/ui/\n\n\
          Paste this into a second terminal. Ada and Bob are admins; their tokens expire in {TOKEN_HOURS} hours.\n\n\
          export url={url}/api/v1 KEY={key}",
         folder.display(),

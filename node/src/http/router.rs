@@ -1,5 +1,5 @@
 //! The one entrance: every request of every port passes here, is bounded, authenticated by its row in the route table,
-//! and leaves with its ids, its metrics and, when it failed, a problem. What has no row is denied.
+//! and leaves with its ids, its metrics and, when it failed, a problem. What has no row is denied, except the console's files.
 
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
@@ -24,8 +24,8 @@ use super::middleware::login;
 use super::middleware::observe::Observed;
 use super::response::reply;
 use super::routes::{
-    admin, audit, backups, config, drafts, effective, health, history, identity, internal, keys, namespaces, poll,
-    projection, publish_requests, rollback, schemas, stamp_keys, watch, whoami,
+    admin, audit, backups, config, console, drafts, effective, health, history, identity, internal, keys, namespaces,
+    poll, projection, publish_requests, rollback, schemas, stamp_keys, watch, whoami,
 };
 use super::{App, SharedApp};
 use crate::net::remote::RemoteAddress;
@@ -48,6 +48,15 @@ pub fn router(app: SharedApp, port: Port) -> Router {
     for route in ROUTES.iter().filter(|route| route.port == port) {
         let handler = move |State(app): State<SharedApp>, request: Request<Body>| enter(app, route, request);
         router = router.route(route.pattern, on(method_filter(route.method), handler));
+    }
+    for pattern in console::PATTERNS.into_iter().filter(|_| port == Port::Public) {
+        let handler = async move |State(app): State<SharedApp>, request: Request<Body>| {
+            let observed = Observed::begin(Method::Get.name(), pattern, request.headers());
+            let mut response = console::read(&app, &request);
+            observed.end(&app.metrics, Duration::ZERO, &mut response);
+            response
+        };
+        router = router.route(pattern, on(MethodFilter::GET, handler));
     }
     router
         .fallback(unknown_route)

@@ -5,6 +5,7 @@ pub mod audit;
 pub mod backups;
 pub mod compare;
 pub mod config;
+pub mod console;
 pub mod drafts;
 pub mod effective;
 pub mod health;

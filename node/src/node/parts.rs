@@ -138,6 +138,7 @@ impl Parts {
             internal_places: Places::new(),
             bodies: Shares::new(limits::BODIES.value),
             audit_walks: Arc::new(Semaphore::new(limits::AUDIT_WALKS.value)),
+            sample_users: std::sync::OnceLock::new(),
             started: Instant::now(),
             stopping,
         });

@@ -51,6 +51,8 @@ pub struct Options {
     pub addresses: AddressRules,
     /// PEM file with the CAs that vouch for receivers; none for the system's.
     pub ca_file: Option<PathBuf>,
+    /// Origin of the console, for links in messages to people.
+    pub console_url: Option<String>,
 }
 
 /// The sender of one node; idle while another node leads. Cheap to clone.
@@ -61,6 +63,7 @@ pub struct Service {
 
 struct Inner {
     secrets_folder: Option<PathBuf>,
+    console_url: Option<String>,
     sender: Sender,
     outbox: Outbox,
     metrics: Metrics,
@@ -99,6 +102,7 @@ impl Service {
         let roots = trusted_roots(options.ca_file.as_deref())?;
         let inner = Inner {
             secrets_folder: options.secrets_folder,
+            console_url: options.console_url,
             sender: Sender::new(Names::system(), options.addresses, roots)?.through(proxy),
             outbox,
             metrics,
@@ -223,7 +227,7 @@ impl Service {
             tracing::warn!(%namespace, webhook = %delivery.target, error = with_causes(&error), "a webhook secret cannot be used");
             Unsent::Result(FailureCause::SecretUnusable)
         })?;
-        let body = facts.body(target.format);
+        let body = facts.body_with_link(target.format, self.inner.console_url.as_deref());
         let timestamp_s = now().as_millis() / 1000;
         let message = Message {
             url: &target.url,

@@ -1,10 +1,13 @@
 //! Change sets over HTTP: validated together, published together, undone together.
 
+use std::time::Duration;
+
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::http::{Answer, Api};
+use crate::http::{Answer, Api, typed_client};
 use crate::identity::{Tokens, cluster};
 use crate::streams::Request;
 
@@ -200,5 +203,73 @@ async fn no_reader_takes_half_of_a_large_change_set_for_the_whole() {
     assert_eq!(
         (end.name.as_str(), &end.data["request"]),
         ("change-set-end", &published["id"])
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn real_key_names_are_published_listed_and_read_back() {
+    let team = Team::start(json!({})).await;
+    let long = "spring.security.oauth2.client.registration.shop.authorization-grant-type";
+    let names = [
+        ".env",
+        "Logging:LogLevel",
+        "a \"b\" 1",
+        "größe?#%",
+        "routes[0].id",
+        "site:meta",
+        long,
+    ];
+    let values: Value = names.iter().map(|name| ((*name).to_owned(), json!(name))).collect();
+    team.publish(changes(&values)).await;
+
+    let url = format!("http://{}", team.cluster.http_address(0));
+    let client = typed_client(&[url], &team.cluster.reader_key, Duration::from_secs(20));
+    let db = NamespacePath::parse("/db").expect("a path");
+    for name in names {
+        let key = ConfigKey::parse(name).expect("a key");
+        let found = client.effective_value(&db, &key).await.expect("an answer");
+        assert_eq!(found.expect(name).value.get(), json!(name).to_string());
+    }
+    for (route, suffix) in [("config", ":key"), ("config", ":meta"), ("history", ":key")] {
+        let path = format!("/{route}/db/site:meta{suffix}");
+        team.ada.get(&path).await.assert_status(200);
+    }
+    team.ada.get("/config/db/site%3Ameta").await.assert_status(404);
+    for route in ["config", "effective"] {
+        let (mut listed, mut query) = (Vec::new(), "limit=1".to_owned());
+        loop {
+            let page = team.ada.get(&format!("/{route}/db?{query}")).await;
+            listed.extend(page.of_items("key"));
+            match page.json()["pagination"]["nextCursor"].as_str() {
+                Some(cursor) => query = format!("limit=1&cursor={cursor}"),
+                None => break,
+            }
+        }
+        assert_eq!(listed, names, "{route}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_open_request_says_what_the_caller_may_not_do() {
+    let team = Team::start(json!({})).await;
+    let opened = team.submit("", changes(&json!({"a": 1}))).await.json();
+    let path = format!("/publish-requests/{}", opened["id"].as_str().expect("an ID"));
+    let refused = async |api: &Api| {
+        let refusals = api.get(&path).await.json()["review"]["refusals"].take();
+        ["approve", "reject", "publish", "withdraw"].map(|decision| refusals[decision]["code"].clone())
+    };
+    assert_eq!(
+        json!(refused(&team.ada).await),
+        json!(["selfApproval", "selfApproval", "requestNotPending", null])
+    );
+    assert_eq!(
+        json!(refused(&team.bob).await),
+        json!([null, null, "requestNotPending", "notRequester"])
+    );
+    let effective = team.ada.get("/namespaces/db").await.json()["effective"].take();
+    assert_eq!(effective["inheritsFrom"], json!(["/"]));
+    assert_eq!(
+        effective["workflow"]["channels"],
+        json!({"kubernetes": false, "http": true})
     );
 }

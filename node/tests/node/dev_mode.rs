@@ -85,6 +85,17 @@ async fn dev_mode_takes_a_value_shows_it_and_leaves_nothing_behind() {
         .expect("an answer");
     assert_eq!(ready.status, 200);
 
+    let login = |host| Call::new(Method::GET, format!("{}/ui/config.json", welcome.url), None).header("host", host);
+    let token = login("localhost:8080").await.json()["users"][1]["token"].take();
+    let bob = format!("Bearer {}", token.as_str().expect("a token"));
+    assert_eq!(welcome.get(&bob, "/whoami").await.json()["principal"], "user:dev/bob");
+    let foreign = login("site.example").await.json();
+    assert_eq!(
+        foreign,
+        json!({"mode": "node", "providers": []}),
+        "no other site gets the tokens"
+    );
+
     assert!(welcome.folder.exists());
     let status = process.stop("-INT").await;
     assert_eq!(status.code(), Some(0));

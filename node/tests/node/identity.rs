@@ -38,6 +38,7 @@ impl Tokens {
             keys: IssuerKeys::Inline(jwks.to_string()),
             ca_pem: None,
             require_email_verified: None,
+            console: None,
         }
     }
 

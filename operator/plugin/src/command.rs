@@ -18,6 +18,7 @@ mod rollback;
 mod status;
 mod submit;
 mod tree;
+mod ui;
 mod watch;
 mod whoami;
 mod withdraw;
@@ -77,6 +78,8 @@ pub(crate) enum Command {
     Explain(explain::Explain),
     /// Show changes as they happen.
     Watch(watch::Watch),
+    /// Open the web console, as the user of your kubeconfig.
+    Ui(ui::Ui),
     /// Show your subject, whether you count as a person, and your roles.
     Whoami,
     /// Check the installation, your RBAC, admission and identity settings, and say how to fix them.
@@ -113,6 +116,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Audit(args) => audit::run(&connection()?, &args).await,
         Command::Explain(args) => explain::run(&connection()?, &args).await,
         Command::Watch(args) => watch::run(&connection()?, &args).await,
+        Command::Ui(args) => Box::pin(ui::run(connection()?, &args)).await,
         Command::Whoami => whoami::run(&connection()?).await,
         Command::Doctor => doctor::run(&connection()?).await,
     }

@@ -99,6 +99,7 @@ impl Object for ConfmanCluster {}
 impl Object for PublishRequest {}
 
 /// A Kubernetes namespace, and who works in it.
+#[derive(Clone)]
 pub(crate) struct Connection {
     pub(crate) client: Client,
     pub(crate) config: Config,

@@ -31,6 +31,12 @@ pub(crate) fn load(file: Option<&Path>, context: Option<&str>) -> Loaded {
     of_context(&kubeconfig?, context)
 }
 
+/// The name of the current context in `file`.
+pub(crate) fn current_context(file: Option<&Path>) -> Option<String> {
+    let kubeconfig = file.map_or_else(Kubeconfig::read, Kubeconfig::read_from);
+    kubeconfig.ok()?.current_context
+}
+
 fn of_context(kubeconfig: &Kubeconfig, name: Option<&str>) -> Loaded {
     let name = name.or(kubeconfig.current_context.as_deref());
     let name = name.ok_or(KubeconfigError::CurrentContextNotSet)?;

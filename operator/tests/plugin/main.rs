@@ -10,3 +10,4 @@ mod people;
 mod proxies;
 mod reviews;
 mod screens;
+mod ui;

@@ -63,8 +63,17 @@ impl Terminal {
 
     /// Starts one that goes on until it is dropped.
     pub(crate) fn start(&self, line: &str) -> tokio::process::Child {
+        self.start_with(line, Stdio::inherit())
+    }
+
+    /// The same with this standard output.
+    pub(crate) fn start_with(&self, line: &str, stdout: Stdio) -> tokio::process::Child {
         let mut command = tokio::process::Command::from(self.command("bash", &["-c", line]));
-        command.kill_on_drop(true).spawn().expect("bash can be run")
+        command
+            .kill_on_drop(true)
+            .stdout(stdout)
+            .spawn()
+            .expect("bash can be run")
     }
 
     /// Runs it on a terminal, where somebody types `answer`.

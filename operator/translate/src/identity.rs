@@ -85,6 +85,7 @@ fn issuer(field: &str, given: &Issuer) -> Result<Value, FieldError> {
         jwks,
         ca_pem,
         require_email_verified,
+        console,
     } = given;
     let keys = match (jwks_url, jwks) {
         (None, None) => None,
@@ -103,6 +104,7 @@ fn issuer(field: &str, given: &Issuer) -> Result<Value, FieldError> {
         ("subjects", subjects.map(|subjects| json!(subjects))),
         ("keys", keys),
         ("requireEmailVerified", require_email_verified.map(Value::Bool)),
+        ("console", console.as_ref().map(|client| json!(client))),
     ];
     let given = optional
         .into_iter()

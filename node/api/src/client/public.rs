@@ -193,7 +193,7 @@ impl Client {
         read_json(response, Effect::Write).await.map(Governed::InForce)
     }
 
-    fn known(&self, mut call: Call) -> Call {
+    pub(super) fn known(&self, mut call: Call) -> Call {
         match &self.credential {
             Credential::Anonymous => {}
             Credential::ApiKey(key) => call.headers.push(("x-api-key", key.clone())),

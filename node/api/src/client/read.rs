@@ -16,7 +16,7 @@ use super::transport::{Effect, INDEX, Patience, read_json};
 use super::{Client, ClientError};
 use crate::config::{ConfigValueView, KeyView};
 use crate::listing::{Page, Paging};
-use crate::target::{key_path};
+use crate::target::key_path;
 
 pub use represented::Represented;
 pub use views::RequestFilter;

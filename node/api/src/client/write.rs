@@ -11,7 +11,7 @@ use super::{Client, ClientError, Governed};
 use crate::config::{MetaPatch, WrittenView};
 use crate::draft::DraftWrittenView;
 use crate::publish_request::{PublishRequestView, RollbackBody};
-use crate::target::{key_path, META, suffixed_path};
+use crate::target::{META, key_path, suffixed_path};
 
 /// A value to be written.
 #[derive(Clone, Debug)]

@@ -26,12 +26,13 @@ use crate::namespaces::settings::{
     SchemaBindingSchema, SchemaReferenceSchema, WebhookTargetSchema, WorkflowSchema,
 };
 use crate::namespaces::{
-    CreateNamespaceBody, NamespaceView, NamespaceWrittenView, PendingView, RolesView, SchemaBindingView, WorkflowView,
+    CreateNamespaceBody, EffectiveSettingsView, NamespaceView, NamespaceWrittenView, PendingView, RolesView,
+    SchemaBindingView, WorkflowView,
 };
 use crate::problem::Problem;
 use crate::publish_request::{
     DecisionBody, ImpactView, NamedRollbackBody, ObjectView, OpenRequestBody, PublishRequestItem, PublishRequestView,
-    ReviewView, RollbackBody, StepView,
+    RefusalView, RefusalsView, ReviewView, RollbackBody, StepView,
 };
 use crate::schema::{BrokenRequestView, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::watch::{
@@ -55,6 +56,9 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<KeyChangeBody>()
         .schema_from::<KeyChangeView>()
         .schema_from::<ImpactView>()
+        .schema_from::<RefusalsView>()
+        .schema_from::<RefusalView>()
+        .schema_from::<EffectiveSettingsView>()
         .schema_from::<ChangeSetEndView>()
         .schema_from::<DecisionBody>()
         .schema_from::<RollbackBody>()

@@ -19,6 +19,7 @@ fn issuer() -> Issuer {
         keys: IssuerKeys::Discovery,
         ca_pem: None,
         require_email_verified: None,
+        console: None,
     }
 }
 

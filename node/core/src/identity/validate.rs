@@ -89,7 +89,41 @@ fn issuer(at: &str, issuer: &Issuer) -> Result<(), IdentityError> {
         IssuerKeys::Url(at) => url(&field("keys.url"), at)?,
         IssuerKeys::Inline(text) => jwks(&field("keys.inline"), text)?,
     }
+    if let Some(client) = &issuer.console {
+        console(&field("console"), issuer, client)?;
+    }
     pem(&field("caPem"), issuer.ca_pem.as_deref())
+}
+
+fn console(at: &str, issuer: &Issuer, client: &super::ConsoleClient) -> Result<(), IdentityError> {
+    require(
+        issuer.subjects == IssuerSubjects::People,
+        at,
+        "only on an issuer of people",
+    )?;
+    let is_audience = issuer.audiences.contains(&client.client_id);
+    require(is_audience, format!("{at}.clientId"), "one of the issuer's audiences")?;
+    let most = Identity::MAX_AUDIENCES;
+    let is_scope = |scope: &String| is_text(scope) && !scope.contains(' ');
+    let holds = client.scopes.len() <= most && client.scopes.iter().all(is_scope);
+    require(
+        holds,
+        format!("{at}.scopes"),
+        format!("at most {most} scopes, each without spaces"),
+    )?;
+    let is_host = |host: &str| {
+        is_text(host)
+            && host
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || b".-:".contains(&byte))
+    };
+    let is_origin = |origin: &String| origin.strip_prefix("https://").is_some_and(is_host);
+    let holds = client.origins.len() <= most && client.origins.iter().all(is_origin);
+    require(
+        holds,
+        format!("{at}.origins"),
+        format!("at most {most} origins such as https://login.example.com"),
+    )
 }
 
 fn is_realm(text: &str) -> bool {

@@ -49,7 +49,18 @@ fn keys_beyond_those_of_the_first_release_need_cluster_version_2() {
     for old in ["a", "A", "_", "0", "LOG_LEVEL", "_x_", "a.b-c", &"K".repeat(63)] {
         assert_eq!((key(old).as_str(), key(old).cluster_version()), (old, 1));
     }
-    let names = ["-a", "a-", ".env", "a.", "routes[0].id", "Logging:LogLevel", "$schema", "a>b", "a b", "größe"];
+    let names = [
+        "-a",
+        "a-",
+        ".env",
+        "a.",
+        "routes[0].id",
+        "Logging:LogLevel",
+        "$schema",
+        "a>b",
+        "a b",
+        "größe",
+    ];
     for new in names.into_iter().chain([&*"K".repeat(64), &*"K".repeat(253)]) {
         assert_eq!((key(new).as_str(), key(new).cluster_version()), (new, 2));
     }

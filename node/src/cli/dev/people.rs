@@ -4,6 +4,7 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use confman_console::SampleUser;
 use confman_core::identity::{Identity, Issuer, IssuerKeys, IssuerSubjects, SigningAlgorithm};
 use confman_core::principal::{Principal, PrincipalKind};
 use ring::rand::SystemRandom;
@@ -58,6 +59,7 @@ impl People {
                 keys: IssuerKeys::Inline(keys.to_string()),
                 ca_pem: None,
                 require_email_verified: None,
+                console: None,
             }],
             ..Identity::default()
         }
@@ -70,6 +72,15 @@ impl People {
             realm: REALM.to_owned(),
             name: name.to_owned(),
         })
+    }
+
+    /// Each of them with a new token, for the console.
+    pub(super) fn sample_users(&self) -> Vec<SampleUser> {
+        let user = |name: &str| SampleUser {
+            name: name.to_owned(),
+            token: self.token(name),
+        };
+        NAMES.map(user).into()
     }
 
     /// A token of `name` that works from now on.

@@ -17,7 +17,7 @@ use http::{HeaderValue, Response, StatusCode};
 use self::part::Part;
 use super::schemas;
 use super::write::{self, Accepted, Incoming};
-use crate::auth::access::{Namespaces, may};
+use crate::auth::access::{Namespaces, lineage, may};
 use crate::http::App;
 use crate::http::extract::call::{Call, not_found};
 use crate::http::extract::{body, cursor};
@@ -56,7 +56,7 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let items: Vec<_> = page
         .into_iter()
         .filter_map(|path| namespaces.get(path))
-        .map(|namespace| NamespaceView::of(namespace))
+        .map(|namespace| NamespaceView::within(namespace, &lineage(&namespaces, &namespace.path)))
         .collect();
     reply::json_as_of(seen, &confman_api::listing::Page::new(items, limit, next))
 }
@@ -79,8 +79,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 /// Creates a namespace that the body names.
 pub async fn create(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(call, body).await?;
-    body::expect_json(call.headers())?;
-    let CreateNamespaceBody { path, settings } = body::parse_request(&bytes)?;
+    let CreateNamespaceBody { path, settings } = body::peek_request(call, &bytes)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Govern, &path).await?;
     let accepted = put(app, incoming, &path, settings, Some(0)).await?;
     let location = HeaderValue::try_from(format!("{PREFIX}{path}"));

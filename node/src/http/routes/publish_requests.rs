@@ -4,6 +4,7 @@ pub mod decide;
 mod impact;
 pub mod list;
 pub mod open;
+mod refusals;
 mod restore;
 mod review;
 
@@ -19,7 +20,7 @@ use http::Response;
 use crate::auth::access::{Namespaces, may};
 use crate::auth::known::Known;
 use crate::http::App;
-use crate::http::extract::call::{Call, not_found, storage_problem};
+use crate::http::extract::call::{Call, Caller, not_found, storage_problem};
 use crate::http::response::reply;
 
 const PREFIX: &str = "/api/v1/publish-requests/";
@@ -39,7 +40,23 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let request = state.request(&id).map_err(|error| storage_problem(&error))?;
     let request = request.filter(|request| may_read(&state.namespaces(), request));
     let request = request.ok_or_else(not_found)?;
-    reply::json_as_of(seen, &reviewed(app, request, Some(actor)).await?)
+    let is_kubernetes_login =
+        matches!(&call.caller, Caller::Known(_, credential) if credential.login_token().is_some());
+    let (caller, at) = (actor.clone(), app.judge.applied());
+    let (request, refusals) = if request.state.is_final() {
+        (request, None)
+    } else {
+        app.list(move |view| {
+            let refusals = refusals::of(view, at, &request, (&caller, is_kubernetes_login))?;
+            Ok((request, Some(refusals)))
+        })
+        .await?
+    };
+    let mut view = reviewed(app, request, Some(actor)).await?;
+    if let Some(review) = view.review.as_mut().filter(|_| !view.state.is_final()) {
+        review.refusals = refusals;
+    }
+    reply::json_as_of(seen, &view)
 }
 
 /// A request with what reviewers need to know of it, for whoever may see that; its impact as far as `caller` may.

@@ -11,6 +11,7 @@ use confman_core::webhook::{WebhookEvent, WebhookFormat};
 
 /// Longest text of one fact in a message for people, in characters.
 const MAX_FACT_CHARS: usize = 256;
+const LINK_TEXT: &str = "Open the request";
 
 /// The facts of one event.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,10 +75,17 @@ impl EventFacts {
 
     /// The body for a target of `format`, JSON in UTF-8.
     pub fn body(&self, format: WebhookFormat) -> Vec<u8> {
+        self.body_with_link(format, None)
+    }
+
+    /// The same, where messages to people link to the request in the console at the origin `console`.
+    pub(crate) fn body_with_link(&self, format: WebhookFormat, console: Option<&str>) -> Vec<u8> {
+        let request = console.zip(self.request_id.as_deref());
+        let link = request.map(|(console, id)| format!("{console}/ui/requests/{id}"));
         let body = match format {
             WebhookFormat::Generic => generic::body(self),
-            WebhookFormat::Slack => slack::body(self),
-            WebhookFormat::Teams => teams::body(self),
+            WebhookFormat::Slack => slack::body(self, link.as_deref()),
+            WebhookFormat::Teams => teams::body(self, link.as_deref()),
         };
         body.to_string().into_bytes()
     }
@@ -115,6 +123,22 @@ impl EventFacts {
         let given = facts.into_iter().filter_map(|(name, text)| Some((name, text?)));
         given.map(|(name, text)| (name, plain(text))).collect()
     }
+}
+
+/// The origin in `--console-url`, which may end with `/ui/`.
+pub(crate) fn console_origin(text: &str) -> Result<String, &'static str> {
+    let origin = text.trim_end_matches('/');
+    let origin = origin
+        .strip_suffix("/ui")
+        .filter(|rest| !rest.ends_with('/'))
+        .unwrap_or(origin);
+    let host = origin
+        .strip_prefix("https://")
+        .or_else(|| origin.strip_prefix("http://"));
+    let is_host = |byte: u8| byte.is_ascii_alphanumeric() || b".-:".contains(&byte);
+    host.filter(|host| !host.is_empty() && host.bytes().all(is_host))
+        .map(|_| origin.to_owned())
+        .ok_or("expected a URL without a path, such as https://confman.example.com")
 }
 
 /// `text` cut to [`MAX_FACT_CHARS`], with control and direction characters replaced.
@@ -170,6 +194,25 @@ mod tests {
     #[test]
     fn the_body_for_teams_is_an_adaptive_card() {
         insta::assert_json_snapshot!(body("user:ada", WebhookFormat::Teams));
+    }
+
+    #[test]
+    fn messages_to_people_link_to_the_request() {
+        let console = console_origin("https://confman.example/ui/").expect("an origin");
+        let linked = |format| -> Value {
+            serde_json::from_slice(&facts("user:ada").body_with_link(format, Some(&console))).expect("JSON")
+        };
+        assert_eq!(
+            linked(WebhookFormat::Slack)["blocks"][2]["text"]["text"],
+            "<https://confman.example/ui/requests/r1|Open the request>"
+        );
+        assert_eq!(
+            linked(WebhookFormat::Teams)["attachments"][0]["content"]["actions"][0]["url"],
+            "https://confman.example/ui/requests/r1"
+        );
+        for bad in ["confman.example", "https://a/b", "https://a|b", "https://"] {
+            assert!(console_origin(bad).is_err(), "{bad}");
+        }
     }
 
     #[test]

@@ -31,6 +31,7 @@ pub(super) async fn start(folder: &Path) -> Node {
             allow_loopback: true,
             ..AddressRules::default()
         },
+        console_url: None,
         ca_file: None,
     };
     let started = confman_node::cli::dev::start(&folder.join("data"), 0, KEY, options).await;

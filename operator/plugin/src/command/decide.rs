@@ -41,6 +41,21 @@ pub(crate) struct Consent {
     pub(crate) remark: Remark,
 }
 
+impl Consent {
+    /// The consent of somebody who has read `digest` elsewhere.
+    pub(super) fn given(name: String, digest: String, comment: Option<String>) -> Self {
+        let patience = Patience {
+            timeout: std::time::Duration::from_secs(30),
+        };
+        Self {
+            name: Some(name),
+            yes: true,
+            digest: Some(digest),
+            remark: Remark { comment, patience },
+        }
+    }
+}
+
 /// What is said beside a decision, and how long to wait for the cluster.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Remark {

@@ -85,7 +85,7 @@ async fn plan_and_submit(
 }
 
 /// The rollbacks and deletions of `plan`, each only valid while the key is as it was planned.
-fn changes(plan: &PublishRequestView) -> Vec<Value> {
+pub(super) fn changes(plan: &PublishRequestView) -> Vec<Value> {
     let only = plan
         .key
         .iter()

@@ -66,6 +66,19 @@ pub(crate) async fn run(connection: &Connection, args: &Submit) -> Result<(), Fa
 
 /// Makes the object, waits until the cluster has taken it, and with `wait` until it is decided.
 pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wait: Wait) -> Result<(), Failure> {
+    let accepted = Box::pin(open(connection, request)).await?;
+    let name = accepted.object.name_any();
+    let told = if wait.wait && !is_final(&accepted.object) {
+        tell(&accepted.sentence);
+        verdict::wait(connection, &name, wait.timeout, verdict::of_request).await?
+    } else {
+        accepted
+    };
+    connection.print(&told.object, || told.sentence.clone() + "\n")
+}
+
+/// Creates the object, and waits until the cluster has taken it.
+pub(super) async fn open(connection: &Connection, request: PublishRequest) -> Result<Told<PublishRequest>, Failure> {
     let (mut name, mut is_new) = create(connection, request.clone()).await?;
     let mut accepted = accepted(connection, &name).await;
     // A manifest that is applied again asks for nothing new. Whoever types it again does, also when the request of then is gone.
@@ -95,14 +108,7 @@ pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wai
     if accepted.is_err() && is_new {
         discard(connection, &name).await;
     }
-    let accepted = accepted?;
-    let told = if wait.wait && !is_final(&accepted.object) {
-        tell(&accepted.sentence);
-        verdict::wait(connection, &name, wait.timeout, verdict::of_request).await?
-    } else {
-        accepted
-    };
-    connection.print(&told.object, || told.sentence.clone() + "\n")
+    accepted
 }
 
 /// Waits until the cluster has taken the request `name`, or has refused it.

@@ -9,7 +9,7 @@ use crate::client::public::{header, optional, path};
 use crate::client::transport::{Effect, read_bytes, read_text};
 use crate::client::{Client, ClientError};
 use crate::reading::{Representation, ViewRepresentation};
-use crate::target::{key_path};
+use crate::target::key_path;
 
 /// Header with the number of the version.
 const VERSION: &str = "confman-version";

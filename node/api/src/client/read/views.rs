@@ -12,7 +12,7 @@ use crate::effective::EffectiveValueView;
 use crate::history::{VersionDiffView, VersionView};
 use crate::listing::{Page, Paging};
 use crate::publish_request::{PublishRequestItem, PublishRequestView};
-use crate::target::{key_path, DIFF, suffixed_path};
+use crate::target::{DIFF, key_path, suffixed_path};
 
 /// Which publish requests are listed; the default is all that the caller may read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

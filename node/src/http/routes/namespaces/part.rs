@@ -11,6 +11,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings};
 use http::Response;
 
+use crate::auth::access::lineage;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::call::storage_problem;
@@ -62,7 +63,10 @@ impl Part {
 pub(super) fn show(app: &App, part: Part, namespace: &ConfigNamespace) -> Result<Response<Body>, Problem> {
     let governance = &namespace.settings.governance;
     match part {
-        Part::Whole => reply::json(&NamespaceView::of(namespace)),
+        Part::Whole => {
+            let lineage = lineage(&app.reader.state().namespaces(), &namespace.path);
+            reply::json(&NamespaceView::within(namespace, &lineage))
+        }
         Part::Roles => reply::json(&RolesView {
             roles: governance.roles.clone(),
         }),

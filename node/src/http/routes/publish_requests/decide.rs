@@ -6,6 +6,7 @@ use confman_api::publish_request::DecisionBody;
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::digest::Digest;
+use confman_core::ids::RequestId;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest, WithdrawCause, WithdrawRequest};
 use confman_core::publish_request::{PublishRequest, RequestState};
@@ -20,7 +21,7 @@ use crate::http::response::reply;
 
 /// What is decided.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Decided {
+pub(super) enum Decided {
     Approve,
     Reject,
     Withdraw,
@@ -62,7 +63,7 @@ pub async fn decide(app: &App, call: &Call, body: Body) -> Result<Response<Body>
         digest: digest(decided, given.digest, &request)?,
         comment: given.comment,
     };
-    let accepted = write::propose(app, incoming, command(decided, request, review)).await?;
+    let accepted = write::propose(app, incoming, command(decided, request.id, review)).await?;
     let Outcome::Request(request) = accepted.outcome else {
         return Err(reply::unexpected(&accepted.outcome));
     };
@@ -91,7 +92,7 @@ fn superseded(request: &PublishRequest) -> Problem {
 }
 
 /// The request, by the newest state: it may just have been opened elsewhere.
-async fn find(app: &App, id: &confman_core::ids::RequestId) -> Result<PublishRequest, Problem> {
+async fn find(app: &App, id: &RequestId) -> Result<PublishRequest, Problem> {
     let state = app.reader.state();
     if let Some(request) = state.request(id).map_err(|error| storage_problem(&error))? {
         return Ok(request);
@@ -113,8 +114,7 @@ fn digest(decided: Decided, given: Option<Digest>, request: &PublishRequest) -> 
     }
 }
 
-fn command(decided: Decided, request: PublishRequest, review: AuthenticatedReview) -> Command {
-    let request_id = request.id;
+pub(super) fn command(decided: Decided, request_id: RequestId, review: AuthenticatedReview) -> Command {
     if decided == Decided::Withdraw {
         return Command::WithdrawRequest(WithdrawRequest {
             request_id,

@@ -55,6 +55,7 @@ pub(super) fn of(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Re
         eligible_approvers,
         outdated_keys,
         impact: None,
+        refusals: None,
     })
 }
 

@@ -5,9 +5,9 @@
 
 use serde_json::{Value, json};
 
-use super::EventFacts;
+use super::{EventFacts, LINK_TEXT};
 
-pub(super) fn body(facts: &EventFacts) -> Value {
+pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
     let lines = facts.lines();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
     let fields: Vec<_> = lines
@@ -18,15 +18,19 @@ pub(super) fn body(facts: &EventFacts) -> Value {
         .iter()
         .filter(|(name, _)| matches!(*name, "Namespace" | "Key" | "By"));
     let place: Vec<_> = place.map(|(_, text)| escaped(text)).collect();
+    let mut blocks = vec![
+        json!({"type": "header", "text": plain(facts.title().to_owned())}),
+        json!({"type": "section", "fields": fields}),
+    ];
+    // A link, since a button would need an app that answers interactions.
+    let link = link.map(|link| json!({"type": "mrkdwn", "text": format!("<{link}|{LINK_TEXT}>")}));
+    blocks.extend(link.map(|text| json!({"type": "section", "text": text})));
     json!({
         "text": format!("{}: {}", facts.title(), place.join(" ")),
         "mrkdwn": false,
         "unfurl_links": false,
         "unfurl_media": false,
-        "blocks": [
-            {"type": "header", "text": plain(facts.title().to_owned())},
-            {"type": "section", "fields": fields},
-        ],
+        "blocks": blocks,
     })
 }
 

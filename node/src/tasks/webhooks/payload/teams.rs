@@ -5,9 +5,9 @@
 
 use serde_json::{Value, json};
 
-use super::EventFacts;
+use super::{EventFacts, LINK_TEXT};
 
-pub(super) fn body(facts: &EventFacts) -> Value {
+pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
     let title = json!({
         "type": "TextBlock",
         "text": facts.title(),
@@ -26,16 +26,20 @@ pub(super) fn body(facts: &EventFacts) -> Value {
         })
     });
     let card: Vec<_> = std::iter::once(title).chain(lines).collect();
+    let mut content = json!({
+        "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
+        "type": "AdaptiveCard",
+        "version": "1.4",
+        "body": card,
+    });
+    if let Some(link) = link {
+        content["actions"] = json!([{"type": "Action.OpenUrl", "title": LINK_TEXT, "url": link}]);
+    }
     json!({
         "type": "message",
         "attachments": [{
             "contentType": "application/vnd.microsoft.card.adaptive",
-            "content": {
-                "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
-                "type": "AdaptiveCard",
-                "version": "1.4",
-                "body": card,
-            },
+            "content": content,
         }],
     })
 }

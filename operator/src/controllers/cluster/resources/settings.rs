@@ -97,6 +97,7 @@ pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
         ("CONFMAN_SERVICE_ACCOUNT_KEY_DISCOVERY", discovery.map(str::to_owned)),
         ("CONFMAN_WEBHOOK_ALLOW", list(&webhooks.allow)),
         ("CONFMAN_WEBHOOK_OWN_NETWORKS", list(&webhooks.own_networks)),
+        ("CONFMAN_CONSOLE_URL", network.console_url.clone()),
         ("CONFMAN_LOG", observability.log),
     ];
     let set = variables.into_iter().filter_map(|(name, value)| Some((name, value?)));
@@ -286,7 +287,7 @@ mod tests {
         let given = json!({
             "limits": {"maxConnections": 8, "maxConnectionsPerAddress": 7, "maxWatches": 6, "maxWatchesPerPrincipal": 5},
             "auth": {"serviceAccountKeyDiscovery": "Always"}, "webhooks": {"ownNetworks": ["2001:db8::/56"]},
-            "network": {"trustedProxies": ["10.0.8.0/24", "fd00::/8"], "egressProxy": {"url": "http://proxy:3128",
+            "network": {"trustedProxies": ["10.0.8.0/24", "fd00::/8"], "consoleUrl": "https://c.example", "egressProxy": {"url": "http://proxy:3128",
                 "credentialsSecretRef": {"name": "proxy"}, "noProxy": ["corp.example"], "webhookHosts": ["hooks.example"]}}});
         let secret = |key| json!({"secretKeyRef": {"name": "proxy", "key": key}});
         let wanted = json!([
@@ -297,6 +298,7 @@ mod tests {
             {"name": "CONFMAN_TRUSTED_PROXIES", "value": "10.0.8.0/24,fd00::/8"},
             {"name": "CONFMAN_SERVICE_ACCOUNT_KEY_DISCOVERY", "value": "always"},
             {"name": "CONFMAN_WEBHOOK_OWN_NETWORKS", "value": "2001:db8::/56"},
+            {"name": "CONFMAN_CONSOLE_URL", "value": "https://c.example"},
             {"name": "CONFMAN_EGRESS_PROXY", "value": "http://proxy:3128"},
             {"name": "CONFMAN_EGRESS_NO_PROXY", "value": "corp.example"},
             {"name": "CONFMAN_EGRESS_PROXY_WEBHOOK_HOSTS", "value": "hooks.example"},

@@ -94,6 +94,7 @@ fn known(state: RequestState, steps: &[(StepKind, &str)]) -> View {
         eligible_approvers: [Principal::user("bob"), Principal::group("leads")].into(),
         outdated_keys: Vec::new(),
         impact: None,
+        refusals: None,
     };
     View::Known(Box::new(PublishRequestView {
         review: Some(review),

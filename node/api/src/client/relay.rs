@@ -1,0 +1,53 @@
+//! Passes somebody else's HTTP request to the nodes with this client's credential.
+
+use bytes::Bytes;
+use http::{Request, Response};
+use reqwest::{Body, Method, StatusCode};
+
+use super::transport::{Call, JSON, Patience};
+use super::{Client, ClientError};
+use crate::limits;
+use crate::problem::{Problem, ProblemType};
+
+/// The request headers that are passed on. Credentials and cookies are not.
+const HEADERS: [&str; 5] = [
+    "accept",
+    "idempotency-key",
+    "if-match",
+    "if-none-match",
+    "last-event-id",
+];
+const MEDIA_TYPES: [&str; 3] = [JSON, "application/merge-patch+json", "text/plain"];
+
+impl Client {
+    /// Sends `request`, whose path must be under `/api/v1/`, and returns the response as it streams in. A problem is a
+    /// response like any other, except 401: that is about this client's credential, and so an error.
+    pub async fn relay(&self, request: &Request<Bytes>) -> Result<Response<Body>, ClientError> {
+        let (uri, headers) = (request.uri(), request.headers());
+        let target = uri.path_and_query().map(ToString::to_string);
+        let Some(target) = target.filter(|target| target.starts_with("/api/v1/")) else {
+            let problem = Problem::new(ProblemType::NotFound, "there is no such route");
+            return Err(ClientError::Problem(Box::new(problem)));
+        };
+        let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
+        let mut call = match request.method() {
+            &Method::GET => Call::read(target),
+            method => Call::write(method.clone(), target, request.body().to_vec()),
+        };
+        let given = text("content-type").unwrap_or(JSON);
+        let known = MEDIA_TYPES.into_iter().find(|known| given.starts_with(known));
+        call.media_type = known.unwrap_or("application/octet-stream");
+        let passed = HEADERS
+            .into_iter()
+            .filter_map(|name| Some((name, text(name)?.to_owned())));
+        call.headers.extend(passed);
+        let mut parameters = uri.query().unwrap_or_default().split('&');
+        call.patience = if parameters.any(|parameter| parameter.starts_with("wait=")) {
+            Patience::Longer(limits::LONG_POLL.time())
+        } else {
+            Patience::Stream
+        };
+        call.is_answer = |response| response.status() != StatusCode::UNAUTHORIZED;
+        self.transport.send(&self.known(call)).await.map(Response::from)
+    }
+}

@@ -1,0 +1,223 @@
+//! Serves the web console from the binary, for nodes and for `kubectl confman ui`.
+
+mod login;
+
+use bytes::Bytes;
+use http::header::{
+    ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HOST, LOCATION,
+    REFERRER_POLICY, VARY, X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS,
+};
+use http::response::Builder;
+use http::{HeaderMap, Response, StatusCode};
+
+pub use self::login::{Login, Provider, SampleUser};
+
+/// Where the console is served.
+pub const PREFIX: &str = "/ui/";
+
+/// Name, content and gzip copy of each built file.
+const FILES: &[(&str, &[u8], &[u8])] = include!(concat!(env!("OUT_DIR"), "/files.rs"));
+const PAGE: &str = "index.html";
+/// Stands in the page for the nonce that lets libraries add styles.
+const NONCE: &str = "__CSP_NONCE__";
+
+/// The response to a `GET` of `path`. Any path outside [`PREFIX`] redirects to it.
+pub fn respond(path: &str, headers: &HeaderMap, login: &Login) -> Response<Bytes> {
+    let response = match path.strip_prefix(PREFIX) {
+        None => Some(redirect(PREFIX)),
+        Some("config.json") => serde_json::to_vec(login).ok().and_then(|json| {
+            let builder = builder("config.json", "no-store", login, None);
+            builder.body(json.into()).ok()
+        }),
+        Some(name) => match find(name).filter(|_| name != PAGE) {
+            Some(found) => file(name, found, headers, login),
+            None if name.starts_with("assets/") => Some(empty(StatusCode::NOT_FOUND)),
+            // Every view has a URL of its own.
+            None => page(login),
+        },
+    };
+    response.unwrap_or_else(|| empty(StatusCode::INTERNAL_SERVER_ERROR))
+}
+
+/// A redirect that browsers do not cache.
+pub fn redirect(location: &str) -> Response<Bytes> {
+    let builder = Response::builder().status(StatusCode::FOUND).header(LOCATION, location);
+    let response = builder.header(CACHE_CONTROL, "no-store").body(Bytes::new());
+    response.unwrap_or_else(|_| empty(StatusCode::INTERNAL_SERVER_ERROR))
+}
+
+/// The `Host` header, if it names the loopback. A site whose DNS name resolves to the loopback sends its own name.
+pub fn loopback_host(headers: &HeaderMap) -> Option<&str> {
+    let host = headers.get(HOST)?.to_str().ok()?;
+    let is_port = |port: &str| port.parse::<u16>().is_ok();
+    let name = host.rsplit_once(':').filter(|(_, port)| is_port(port));
+    matches!(name.map_or(host, |(name, _)| name), "127.0.0.1" | "localhost" | "[::1]").then_some(host)
+}
+
+/// A file, and its gzip copy if there is one.
+fn find(name: &str) -> Option<(Bytes, Option<Bytes>)> {
+    // Lets the console be developed without compiling Rust.
+    if cfg!(debug_assertions)
+        && let Some(directory) = std::env::var_os("CONFMAN_CONSOLE_DIR")
+    {
+        let is_inside = name.split('/').all(|part| !matches!(part, "" | ".."));
+        let read = is_inside.then(|| std::fs::read(std::path::Path::new(&directory).join(name)));
+        return Some((read?.ok()?.into(), None));
+    }
+    let (_, plain, gzip) = FILES.iter().find(|(known, ..)| *known == name)?;
+    Some((Bytes::from_static(plain), Some(Bytes::from_static(gzip))))
+}
+
+fn page(login: &Login) -> Option<Response<Bytes>> {
+    let mut random = [0; 16];
+    getrandom::fill(&mut random).ok()?;
+    let nonce = hex::encode(random);
+    let page = String::from_utf8_lossy(&find(PAGE)?.0).replace(NONCE, &nonce);
+    builder(PAGE, "no-store", login, Some(&nonce)).body(page.into()).ok()
+}
+
+fn file(
+    name: &str,
+    (plain, gzip): (Bytes, Option<Bytes>),
+    headers: &HeaderMap,
+    login: &Login,
+) -> Option<Response<Bytes>> {
+    // Names under `assets` contain a hash of the content.
+    let caching = if name.starts_with("assets/") {
+        "public, max-age=31536000, immutable"
+    } else {
+        "no-cache"
+    };
+    let builder = builder(name, caching, login, None).header(VARY, "Accept-Encoding");
+    match gzip.filter(|gzip| gzip.len() < plain.len() && accepts_gzip(headers)) {
+        Some(gzip) => builder.header(CONTENT_ENCODING, "gzip").body(gzip).ok(),
+        None => builder.body(plain).ok(),
+    }
+}
+
+fn accepts_gzip(headers: &HeaderMap) -> bool {
+    let lines = headers.get_all(ACCEPT_ENCODING).into_iter();
+    let mut codings = lines
+        .filter_map(|line| line.to_str().ok())
+        .flat_map(|line| line.split(','));
+    codings.any(|coding| {
+        let (name, weight) = coding.split_once(';').unwrap_or((coding, "q=1"));
+        let weight = weight
+            .trim()
+            .strip_prefix("q=")
+            .and_then(|weight| weight.parse::<f32>().ok());
+        name.trim().eq_ignore_ascii_case("gzip") && weight.is_some_and(|weight| weight > 0.0)
+    })
+}
+
+fn builder(name: &str, caching: &str, login: &Login, nonce: Option<&str>) -> Builder {
+    let nonce = nonce.map(|nonce| format!(" 'nonce-{nonce}'")).unwrap_or_default();
+    let origins: String = login.origins().flat_map(|origin| [" ", origin]).collect();
+    let policy = format!(
+        "default-src 'none'; script-src 'self'; style-src 'self'{nonce}; img-src 'self' data:; font-src 'self'; \
+         connect-src 'self'{origins}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+    );
+    Response::builder()
+        .header(CONTENT_TYPE, media_type(name))
+        .header(CACHE_CONTROL, caching)
+        .header(CONTENT_SECURITY_POLICY, policy)
+        .header(X_CONTENT_TYPE_OPTIONS, "nosniff")
+        .header(X_FRAME_OPTIONS, "DENY")
+        .header(REFERRER_POLICY, "no-referrer")
+        .header("cross-origin-resource-policy", "same-origin")
+}
+
+fn media_type(name: &str) -> &'static str {
+    match name.rsplit('.').next().unwrap_or_default() {
+        "html" => "text/html; charset=utf-8",
+        "js" => "text/javascript; charset=utf-8",
+        "css" => "text/css; charset=utf-8",
+        "json" => "application/json",
+        "svg" => "image/svg+xml",
+        "png" => "image/png",
+        "woff2" => "font/woff2",
+        _ => "text/plain; charset=utf-8",
+    }
+}
+
+fn empty(status: StatusCode) -> Response<Bytes> {
+    let mut response = Response::new(Bytes::new());
+    *response.status_mut() = status;
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn login(issuer: &str) -> Login {
+        let providers = vec![Provider {
+            name: "corp".to_owned(),
+            issuer: issuer.to_owned(),
+            client_id: "console".to_owned(),
+            scopes: Vec::new(),
+            origins: vec!["https://token.example:8443".to_owned()],
+        }];
+        Login::Node { providers }
+    }
+
+    fn headers(name: http::HeaderName, value: &'static str) -> HeaderMap {
+        HeaderMap::from_iter([(name, http::HeaderValue::from_static(value))])
+    }
+
+    #[test]
+    fn every_view_gets_the_page_with_a_new_nonce() {
+        let get = |path| respond(path, &HeaderMap::new(), &login("https://id.example/realms/a"));
+        let nonces = ["/ui/", "/ui/browse/app.v1"].map(|path| {
+            let response = get(path);
+            let policy = response.headers()[CONTENT_SECURITY_POLICY].to_str().expect("text");
+            assert!(policy.contains("connect-src 'self' https://id.example https://token.example:8443;"));
+            assert!(policy.ends_with("frame-ancestors 'none'") && !policy.contains("unsafe"));
+            let nonce = policy.split_once("'nonce-").expect("a nonce").1[..32].to_owned();
+            assert!(String::from_utf8_lossy(response.body()).contains(&nonce));
+            nonce
+        });
+        assert_ne!(nonces[0], nonces[1]);
+        assert_eq!(get("/ui/assets/gone.js").status(), 404);
+        assert_eq!(get("/ui").headers()[LOCATION], "/ui/");
+    }
+
+    #[test]
+    fn an_issuer_cannot_widen_the_policy() {
+        for issuer in ["https://a;script-src", "https://*", "https://a,b", "http://a"] {
+            let origins: Vec<_> = login(issuer).origins().map(str::to_owned).collect();
+            assert_eq!(origins, ["https://token.example:8443"], "{issuer}");
+        }
+    }
+
+    #[test]
+    fn gzip_is_sent_only_if_accepted() {
+        for (accepted, expected) in [
+            ("br, gzip", true),
+            ("GZIP; q=0.5", true),
+            ("gzip;q=0", false),
+            ("br", false),
+        ] {
+            assert_eq!(
+                accepts_gzip(&headers(ACCEPT_ENCODING, accepted)),
+                expected,
+                "{accepted}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_names_of_the_loopback_are_the_loopback() {
+        for host in ["127.0.0.1:80", "localhost", "[::1]:8080", "[::1]"] {
+            assert_eq!(loopback_host(&headers(HOST, host)), Some(host));
+        }
+        for host in [
+            "a.example:80",
+            "localhost.example",
+            "127.0.0.1.example:80",
+            "localhost:80@a.example",
+        ] {
+            assert_eq!(loopback_host(&headers(HOST, host)), None, "{host}");
+        }
+    }
+}

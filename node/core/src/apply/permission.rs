@@ -1,0 +1,46 @@
+//! Whether a caller may decide a request, without deciding it.
+
+use super::commands;
+use super::context::{Context, Step, Stop, check_may};
+use super::workflow::review::Review;
+use crate::access::Action;
+use crate::ids::LogPosition;
+use crate::outcome::Rejection;
+use crate::proposal::{Command, Proposal};
+use crate::publish_request::Decision;
+use crate::state::StateView;
+
+/// Why the caller in `proposal` may not approve, reject, publish or withdraw now. Unlike a dry run it does not check the
+/// content, so it is cheap and needs no schema verdict.
+///
+/// # Errors
+/// Only when the view could not be read.
+pub fn decision_refusal<V: StateView>(
+    view: &V,
+    at: LogPosition,
+    proposal: &Proposal,
+) -> Result<Option<Rejection>, V::Error> {
+    match check(&Context::new(view, at, proposal)?, &proposal.command) {
+        Ok(()) => Ok(None),
+        Err(Stop::Rejected(rejection)) => Ok(Some(rejection)),
+        Err(Stop::Fault(fault)) => Err(fault),
+    }
+}
+
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "any other command is checked by running it"
+)]
+fn check<V: StateView>(context: &Context<'_, V>, command: &Command) -> Step<(), V> {
+    match command {
+        Command::ApproveRequest(command) => Ok(Review::of(context, command, Decision::Approve)?.check_approver()?),
+        Command::RejectRequest(command) => Ok(Review::of(context, command, Decision::Reject)?.check_rejecter()?),
+        Command::PublishApproved(command) => {
+            let review = Review::of(context, command, Decision::Publish)?;
+            let namespace = &review.request.namespace;
+            check_may(&review.reviewer.actor, Action::Publish, &review.lineage, namespace)?;
+            Ok(review.check_publisher()?)
+        }
+        other => commands::run(context, other).map(drop),
+    }
+}

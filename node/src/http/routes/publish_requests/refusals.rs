@@ -1,0 +1,49 @@
+//! Why the caller may not approve, reject, publish or withdraw a request.
+
+use confman_api::publish_request::{RefusalView, RefusalsView};
+use confman_core::apply::decision_refusal;
+use confman_core::ids::LogPosition;
+use confman_core::proposal::{AuthenticatedReview, Proposal};
+use confman_core::publish_request::PublishRequest;
+use confman_store::{ReadError, SnapshotView};
+
+use super::decide::{Decided, command};
+use crate::auth::credential::CredentialError;
+use crate::auth::known::Known;
+use crate::time::now;
+
+/// What `caller` would be told now. A Kubernetes login can decide only what an object stands for.
+pub(super) fn of(
+    view: &SnapshotView<'_>,
+    at: LogPosition,
+    request: &PublishRequest,
+    (caller, is_kubernetes_login): (&Known, bool),
+) -> Result<RefusalsView, ReadError> {
+    let has_no_channel = is_kubernetes_login && request.named_by_stamps().is_none();
+    let refusal = |decided| {
+        let review = AuthenticatedReview {
+            actor: caller.login.clone(),
+            digest: request.digest,
+            comment: None,
+        };
+        let proposal = Proposal {
+            proposed_at: now(),
+            trace_id: None,
+            idempotency: None,
+            command: command(decided, request.id.clone(), review),
+        };
+        let refused = decision_refusal(view, at, &proposal)?.as_ref().map(RefusalView::of);
+        Ok::<_, ReadError>(refused.or_else(|| {
+            has_no_channel.then(|| RefusalView {
+                code: "kubernetesLogin".to_owned(),
+                message: format!("this request was made over HTTP; {}", CredentialError::KubernetesOnly),
+            })
+        }))
+    };
+    Ok(RefusalsView {
+        approve: refusal(Decided::Approve)?,
+        reject: refusal(Decided::Reject)?,
+        publish: refusal(Decided::Publish)?,
+        withdraw: refusal(Decided::Withdraw)?,
+    })
+}

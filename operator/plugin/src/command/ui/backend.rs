@@ -1,0 +1,73 @@
+//! The cluster behind the console. A run lasts for hours, so it outlives pods and tokens.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use confman_api::client::{Client, ClientError};
+use confman_api::problem::Problem;
+use confman_api::reading::Consistency;
+use confman_crds::{ClusterRef, ConfmanCluster};
+use http::Request;
+
+use super::reply::{self, Reply};
+use crate::connection::Connection;
+use crate::failure::Failure;
+use crate::governance::Governed as _;
+use crate::nodes::Nodes;
+
+/// Shortest time between two attempts to reconnect.
+const RECONNECT_PAUSE: Duration = Duration::from_secs(2);
+
+pub(super) struct Backend {
+    connection: Connection,
+    pub(super) cluster: ClusterRef,
+    nodes: RefCell<Rc<Nodes>>,
+    connected_at: Cell<Instant>,
+}
+
+impl Backend {
+    pub(super) async fn connect(connection: Connection) -> Result<Self, Failure> {
+        let cluster = connection.cluster(None).await?;
+        Ok(Self {
+            nodes: RefCell::new(Rc::new(Nodes::of_cluster(&connection, &cluster, None).await?)),
+            cluster: ConfmanCluster::cluster(&cluster),
+            connection,
+            connected_at: Cell::new(Instant::now()),
+        })
+    }
+
+    pub(super) fn nodes(&self) -> Rc<Nodes> {
+        Rc::clone(&self.nodes.borrow())
+    }
+
+    /// The same user in the Kubernetes namespace of an object.
+    pub(super) fn kubernetes(&self, namespace: &str) -> Connection {
+        Connection {
+            namespace: namespace.to_owned(),
+            ..self.connection.clone()
+        }
+    }
+
+    pub(super) async fn relay(&self, request: &Request<Bytes>) -> Result<Reply, Problem> {
+        self.call(async |client| client.relay(request).await).await
+    }
+
+    /// Calls the nodes with linearizable reads, and once more over a new connection if nothing reached them or the login
+    /// has expired.
+    pub(super) async fn call<T>(&self, call: impl AsyncFn(&Client) -> Result<T, ClientError>) -> Result<T, Problem> {
+        let attempt = async || call(&self.nodes().client.with_consistency(Consistency::Linearizable)).await;
+        let mut answer = attempt().await;
+        let is_lost = |error: &ClientError| {
+            matches!(error, ClientError::Unreachable(_)) || error.problem().is_some_and(|problem| problem.status == 401)
+        };
+        if answer.as_ref().is_err_and(is_lost) && self.connected_at.get().elapsed() >= RECONNECT_PAUSE {
+            self.connected_at.set(Instant::now());
+            let nodes = Box::pin(Nodes::of(&self.connection, Some(&self.cluster))).await;
+            self.nodes.replace(Rc::new(nodes.map_err(reply::of_failure)?));
+            answer = attempt().await;
+        }
+        answer.map_err(|error| reply::of_error(&error))
+    }
+}

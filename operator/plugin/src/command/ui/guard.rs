@@ -1,0 +1,86 @@
+//! Keeps other users of this machine, and other sites in the browser, from acting as the caller.
+
+use std::cell::Cell;
+
+use confman_api::problem::{Problem, ProblemType};
+use confman_console::{PREFIX, loopback_host};
+use http::HeaderMap;
+use http::header::{AUTHORIZATION, ORIGIN};
+use subtle::ConstantTimeEq as _;
+
+use crate::failure::{Failure, Kind};
+
+/// The secrets of one run.
+pub(super) struct Guard {
+    secret: String,
+    /// The browser is started with this path, since other users can read its arguments. It works once.
+    launch_path: String,
+    is_launched: Cell<bool>,
+}
+
+impl Guard {
+    pub(super) fn new() -> Result<Self, Failure> {
+        let random = || {
+            let mut bytes = [0; 32];
+            let filled = getrandom::fill(&mut bytes).map(|()| hex::encode(bytes));
+            filled.map_err(|error| Kind::Fault.because(format!("cannot generate a secret: {error}")))
+        };
+        Ok(Self {
+            secret: random()?,
+            launch_path: format!("/launch/{}", random()?),
+            is_launched: Cell::new(false),
+        })
+    }
+
+    /// The console's path with the secret in the fragment, which browsers send to no server.
+    pub(super) fn link(&self) -> String {
+        format!("{PREFIX}#token={}", self.secret)
+    }
+
+    pub(super) fn launch_path(&self) -> &str {
+        &self.launch_path
+    }
+
+    /// The link, the first time that `path` is the launch path.
+    pub(super) fn launch(&self, path: &str) -> Option<String> {
+        (is_same(path, &self.launch_path) && !self.is_launched.replace(true)).then(|| self.link())
+    }
+
+    pub(super) fn check_secret(&self, headers: &HeaderMap) -> Result<(), Problem> {
+        let header = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());
+        let given = header.and_then(|header| header.strip_prefix("Bearer "));
+        if given.is_some_and(|given| is_same(given, &self.secret)) {
+            return Ok(());
+        }
+        let detail = "open the link that `kubectl confman ui` printed; each run has a new one";
+        Err(Problem::new(ProblemType::Unauthorized, detail))
+    }
+}
+
+/// Refuses a request that another site sent, or that reached the loopback under another name.
+pub(super) fn check_site(headers: &HeaderMap) -> Result<(), Problem> {
+    let refuse =
+        |field| Problem::new(ProblemType::Forbidden, "only the console itself may call this server").field(field);
+    let host = loopback_host(headers).ok_or_else(|| refuse("Host"))?;
+    match headers.get(ORIGIN) {
+        Some(origin) if *origin != format!("http://{host}") => Err(refuse("Origin")),
+        Some(_) | None => Ok(()),
+    }
+}
+
+fn is_same(given: &str, secret: &str) -> bool {
+    given.as_bytes().ct_eq(secret.as_bytes()).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_launch_path_gives_the_secret_once() {
+        let guard = Guard::new().expect("randomness");
+        assert_eq!(guard.launch("/launch/guess"), None);
+        assert_eq!(guard.launch(guard.launch_path()), Some(guard.link()));
+        assert_eq!(guard.launch(guard.launch_path()), None);
+    }
+}

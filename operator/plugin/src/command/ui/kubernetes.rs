@@ -1,0 +1,218 @@
+//! The console's calls that go to the API server, as the plugin's own commands do, and not to a node.
+
+use bytes::Bytes;
+use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
+use confman_api::ids::{NamespacePath, RequestId};
+use confman_api::namespace::Claim;
+use confman_api::problem::{Problem, ProblemType};
+use confman_api::publish_request::{DecisionBody, PublishRequestView, RollbackBody};
+use confman_api::target;
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster};
+use confman_translate::config_set::desired;
+use http::{Method, Request, StatusCode, Uri};
+use kube::ResourceExt as _;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::backend::Backend;
+use super::reply::{self, Reply, of_failure};
+use crate::command::decide::{self, Consent};
+use crate::command::{restore, submit};
+use crate::governance::Governed;
+use crate::value::About;
+use crate::verdict::Decision;
+
+const REQUESTS: &str = "/api/v1/publish-requests";
+const ROLLBACK: &str = "/api/v1/rollback";
+
+/// Submits or decides through Kubernetes; none if `request` is one for the nodes.
+pub(super) async fn write(backend: &Backend, request: &Request<Bytes>) -> Result<Option<Reply>, Problem> {
+    let (path, query) = (request.uri().path(), request.uri().query().unwrap_or_default());
+    if request.method() != Method::POST || query.split('&').any(|parameter| parameter == "dryRun=true") {
+        return Ok(None);
+    }
+    let (status, view) = if path == REQUESTS {
+        (StatusCode::CREATED, Box::pin(open(backend, &parse(request)?)).await?)
+    } else if path.starts_with(ROLLBACK) {
+        let key = target::key(target::behind(path, ROLLBACK))?;
+        let RollbackBody { to_version, comment } = parse(request)?;
+        let change = json!({"key": key.key, "operation": "Rollback", "toVersion": to_version});
+        let body = json!({"namespace": key.namespace, "changes": [change], "reason": comment});
+        let body = from_json(body.to_string().as_bytes())?;
+        (StatusCode::ACCEPTED, Box::pin(open(backend, &body)).await?)
+    } else if let Some((id, decision)) = decision_in(path) {
+        let body = if request.body().is_empty() {
+            DecisionBody::default()
+        } else {
+            parse(request)?
+        };
+        (StatusCode::OK, Box::pin(decide(backend, &id, decision, body)).await?)
+    } else {
+        return Ok(None);
+    };
+    Ok(view.map(|view| reply::json(status, &view)))
+}
+
+fn parse<T: DeserializeOwned>(request: &Request<Bytes>) -> Result<T, Problem> {
+    from_json(request.body())
+}
+
+fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
+    serde_json::from_slice(bytes)
+        .map_err(|error| Problem::new(ProblemType::InvalidBody, error.to_string()).field("body"))
+}
+
+fn decision_in(path: &str) -> Option<(RequestId, Decision)> {
+    let (id, action) = path.strip_prefix(REQUESTS)?.strip_prefix('/')?.split_once('/')?;
+    let all = [
+        Decision::Approve,
+        Decision::Reject,
+        Decision::Publish,
+        Decision::Withdraw,
+    ];
+    let decision = all
+        .into_iter()
+        .find(|decision| decision.name().to_lowercase() == action)?;
+    Some((RequestId::parse(id).ok()?, decision))
+}
+
+/// The `ConfigNamespace` that manages `path`, and whether the namespace takes requests from Kubernetes.
+async fn claim(backend: &Backend, path: &NamespacePath) -> Result<Option<(Claim, bool)>, Problem> {
+    let found = backend.call(async |client| client.namespace(path).await).await?;
+    Ok(found.and_then(|view| {
+        let channels = view.effective.and_then(|effective| effective.workflow.channels);
+        Some((view.managed_by?, channels.is_none_or(|open| open.kubernetes)))
+    }))
+}
+
+async fn read(backend: &Backend, id: &RequestId) -> Result<PublishRequestView, Problem> {
+    let found = backend.call(async |client| client.publish_request(id).await).await?;
+    found.ok_or_else(|| Problem::new(ProblemType::NotFound, "there is no such request that you may read"))
+}
+
+/// Creates the `PublishRequest` for a change set. The nodes validate it first, and resolve a revert into its changes.
+async fn open(backend: &Backend, body: &ChangeSetBody) -> Result<Option<PublishRequestView>, Problem> {
+    let Some((claim, true)) = claim(backend, &body.namespace).await? else {
+        return Ok(None);
+    };
+    let plan = backend.call(async |client| client.plan_change_set(body).await).await?;
+    let changes = match &body.changes {
+        Some(changes) => changes
+            .iter()
+            .map(|change| spec_of(change, &plan))
+            .collect::<Result<_, _>>()?,
+        None => restore::changes(&plan),
+    };
+    let spec = json!({"namespaceRef": {"name": claim.name}, "changes": changes, "reason": body.reason,
+        "onBehalfOf": body.on_behalf_of});
+    let request = About::default().request(spec).map_err(of_failure)?;
+    let opened = submit::open(&backend.kubernetes(&claim.kubernetes_namespace), request).await;
+    let id = target::request_id(&opened.map_err(of_failure)?.object.uid().unwrap_or_default())?;
+    read(backend, &id).await.map(Some)
+}
+
+/// One entry of `spec.changes`. JSON goes as text, which the API server does not alter.
+fn spec_of(change: &KeyChangeBody, plan: &PublishRequestView) -> Result<Value, Problem> {
+    let planned = plan.changes.iter().find(|planned| planned.key == change.key);
+    let is_secret = planned.map_or(plan.sensitive, |planned| planned.sensitive);
+    if is_secret && (change.value.is_some() || change.text.is_some() || change.binary.is_some()) {
+        let detail = format!(
+            "{} is a secret, which no object may hold; submit it as a draft",
+            change.key
+        );
+        return Err(Problem::new(ProblemType::ValidationFailed, detail).field("changes"));
+    }
+    Ok(json!({
+        "key": change.key, "operation": change.operation, "json": change.value.as_ref().map(|json| json.get()),
+        "text": change.text, "binary": change.binary, "secretRef": change.secret_ref,
+        "draft": change.draft.map(|digest| json!({"digest": digest})),
+        "toVersion": change.to_version, "expectedVersion": change.expected_version,
+    }))
+}
+
+/// Writes a review into the status of the object that the request came from.
+async fn decide(
+    backend: &Backend,
+    id: &RequestId,
+    decision: Decision,
+    body: DecisionBody,
+) -> Result<Option<PublishRequestView>, Problem> {
+    let request = read(backend, id).await?;
+    let Some((namespace, address)) = object_of(backend, &request).await? else {
+        return Ok(None);
+    };
+    if body.digest != Some(request.digest) {
+        let detail = format!("the digest of {id} is {}; read it again", request.digest);
+        return Err(Problem::new(ProblemType::DigestMismatch, detail).field("digest"));
+    }
+    let consent = Consent::given(address, request.digest.to_string(), body.comment);
+    let decided = Box::pin(decide::run(&backend.kubernetes(&namespace), &consent, decision)).await;
+    let after = read(backend, id).await?;
+    match decided {
+        Ok(()) => Ok(Some(after)),
+        Err(failure) if after.state.to_string() == "Superseded" => {
+            Err(Problem::new(ProblemType::Superseded, failure.message))
+        }
+        Err(failure) => Err(of_failure(failure)),
+    }
+}
+
+/// The Kubernetes namespace of the object that takes the reviews of `request`, and the name that commands give it.
+async fn object_of(backend: &Backend, request: &PublishRequestView) -> Result<Option<(String, String)>, Problem> {
+    if let Some(object) = &request.object {
+        return Ok(Some((object.kubernetes_namespace.clone(), object.name.clone())));
+    }
+    if request.governance.is_none() {
+        return Ok(None);
+    }
+    if let Some((claim, _)) = claim(backend, &request.namespace).await? {
+        let found = waiting::<ConfigNamespace>(backend, &claim.kubernetes_namespace, &claim.name, &request.id).await?;
+        if found.is_some() {
+            return Ok(found);
+        }
+    }
+    if !request.namespace.is_root() {
+        return Ok(None);
+    }
+    let namespace = backend.cluster.namespace.as_deref().unwrap_or_default();
+    waiting::<ConfmanCluster>(backend, namespace, &backend.cluster.name, &request.id).await
+}
+
+/// The object, if the governance change `id` waits in its status.
+async fn waiting<K: Governed>(
+    backend: &Backend,
+    namespace: &str,
+    name: &str,
+    id: &RequestId,
+) -> Result<Option<(String, String)>, Problem> {
+    let object = backend
+        .kubernetes(namespace)
+        .named::<K>(name)
+        .await
+        .map_err(of_failure)?;
+    let waits = object
+        .standing()
+        .pending
+        .is_some_and(|pending| pending.request_id == id.as_str());
+    Ok(waits.then(|| (namespace.to_owned(), object.address())))
+}
+
+/// The `ConfigSet` objects of the config namespace in the query, with their keys.
+pub(super) async fn config_sets(backend: &Backend, uri: &Uri) -> Result<Reply, Problem> {
+    let given = uri.query().and_then(|query| query.strip_prefix("namespace="));
+    let path = target::namespace(&given.unwrap_or_default().replace("%2F", "/"))?;
+    let mut items = Vec::new();
+    if let Some((claim, _)) = claim(backend, &path).await? {
+        let sets = backend
+            .kubernetes(&claim.kubernetes_namespace)
+            .list::<ConfigSet>()
+            .await;
+        let sets = sets.map_err(of_failure)?;
+        for set in sets.iter().filter(|set| set.spec.namespace_ref.name == claim.name) {
+            let keys: Vec<_> = desired(&set.spec).unwrap_or_default().into_keys().collect();
+            items
+                .push(json!({"kubernetesNamespace": claim.kubernetes_namespace, "name": set.name_any(), "keys": keys}));
+        }
+    }
+    Ok(reply::json(StatusCode::OK, &json!({"items": items})))
+}

@@ -1,0 +1,60 @@
+//! Responses in the form that nodes give them.
+
+use confman_api::client::{ClientError, RelayBody};
+use confman_api::problem::{Problem, ProblemType};
+use http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use http::{HeaderValue, Response, StatusCode};
+use serde::Serialize;
+
+use crate::failure::{Failure, Kind};
+
+pub(super) type Reply = Response<RelayBody>;
+
+pub(super) fn json(status: StatusCode, body: &impl Serialize) -> Reply {
+    with_type(status, "application/json", body)
+}
+
+pub(super) fn problem(problem: &Problem) -> Reply {
+    let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::BAD_GATEWAY);
+    with_type(status, "application/problem+json", problem)
+}
+
+fn with_type(status: StatusCode, media_type: &'static str, body: &impl Serialize) -> Reply {
+    let (status, body) = match serde_json::to_vec(body) {
+        Ok(body) => (status, body),
+        Err(_) => (StatusCode::INTERNAL_SERVER_ERROR, Vec::new()),
+    };
+    let mut response = Response::new(body.into());
+    *response.status_mut() = status;
+    let headers = response.headers_mut();
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response
+}
+
+pub(super) fn of_failure(Failure { kind, message }: Failure) -> Problem {
+    let kind = match kind {
+        Kind::Usage => ProblemType::InvalidBody,
+        Kind::Refused => ProblemType::Forbidden,
+        Kind::NotFound => ProblemType::NotFound,
+        Kind::Unfinished => ProblemType::OutcomeUnknown,
+        Kind::Alarm => ProblemType::Conflict,
+        Kind::Fault | Kind::Unread | Kind::Differs => ProblemType::Internal,
+    };
+    Problem::new(kind, message)
+}
+
+pub(super) fn of_error(error: &ClientError) -> Problem {
+    match error {
+        // To the console, 401 means that its link is out of date.
+        ClientError::Problem(problem) if problem.status == 401 => Problem::new(
+            ProblemType::Forbidden,
+            format!("the nodes refuse your login: {}", problem.detail),
+        ),
+        ClientError::Refused(_, problem) | ClientError::Problem(problem) => Problem::clone(problem),
+        ClientError::OutcomeUnknown(_) => Problem::new(ProblemType::OutcomeUnknown, error.to_string()),
+        ClientError::Unreachable(_) | ClientError::Unreadable(_) => {
+            Problem::new(ProblemType::NoLeader, error.to_string())
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! `kubectl confman ui`: who gets in, and that submissions and reviews go through the API server.
+
+use std::process::Stdio;
+
+use confman_crds::PublishRequest;
+use confman_operator_testing::api::ApiExt as _;
+use reqwest::Method;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt as _, BufReader};
+use tokio::process::Child;
+
+use crate::cluster::Cluster;
+use crate::people::Terminal;
+use crate::reviews::assert_shows;
+
+const NAMESPACE: &str = "/teams/payments";
+
+/// One person's running console.
+struct Console {
+    link: String,
+    origin: String,
+    secret: String,
+    _process: Child,
+}
+
+impl Console {
+    async fn start(terminal: &Terminal, user: &str) -> Self {
+        let command = format!("exec kubectl-confman ui --no-browser --context {user}");
+        let mut process = terminal.start_with(&command, Stdio::piped());
+        let mut output = BufReader::new(process.stdout.as_mut().expect("it is piped")).lines();
+        let link = output.next_line().await.expect("text").expect("it prints a link");
+        let (origin, secret) = link.split_once("/ui/#token=").expect("a link with a secret");
+        Self {
+            origin: origin.to_owned(),
+            secret: secret.to_owned(),
+            link,
+            _process: process,
+        }
+    }
+
+    fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let client = reqwest::Client::builder().no_proxy().build().expect("a client");
+        client.request(method, format!("{}{path}", self.origin))
+    }
+
+    async fn call(&self, path: &str, body: Option<Value>, status: u16) -> Value {
+        let request = match body {
+            Some(body) => self.request(Method::POST, path).json(&body),
+            None => self.request(Method::GET, path),
+        };
+        let response = request.bearer_auth(&self.secret).send().await.expect("an answer");
+        let (found, text) = (response.status(), response.text().await.expect("text"));
+        assert_eq!(found, status, "{path}: {text}");
+        serde_json::from_str(&text).expect("JSON")
+    }
+
+    async fn submit(&self, mut body: Value) -> Value {
+        body["namespace"] = json!(NAMESPACE);
+        self.call("/api/v1/publish-requests", Some(body), 201).await
+    }
+
+    async fn decide(&self, request: &Value, action: &str, status: u16) -> Value {
+        let path = format!(
+            "/api/v1/publish-requests/{}/{action}",
+            request["id"].as_str().expect("an ID")
+        );
+        self.call(&path, Some(json!({"digest": request["digest"]})), status)
+            .await
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
+    let cluster = Cluster::serving().await;
+    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let (ada, bob) = (
+        Console::start(&terminal, "ada").await,
+        Console::start(&terminal, "bob").await,
+    );
+
+    let whoami = || ada.request(Method::GET, "/api/v1/whoami");
+    for (request, status) in [
+        (whoami(), 401),
+        (whoami().bearer_auth(&bob.secret), 401),
+        (ada.request(Method::GET, "/ui/config-sets?namespace=/"), 401),
+        (whoami().bearer_auth(&ada.secret).header("host", "site.example"), 403),
+        (whoami().bearer_auth(&ada.secret).header("origin", &bob.origin), 403),
+        (whoami().bearer_auth(&ada.secret).header("origin", &ada.origin), 200),
+        (ada.request(Method::GET, "/ui/").header("host", "site.example"), 403),
+        (ada.request(Method::GET, "/ui/requests/any"), 200),
+    ] {
+        assert_eq!(request.send().await.expect("an answer").status(), status);
+    }
+    assert_ne!(ada.link, bob.link);
+    assert_eq!(
+        ada.call("/ui/config.json", None, 200).await,
+        json!({"mode": "kubectl", "context": "ada"})
+    );
+
+    let changes = json!([{"key": "a:meta", "value": {"kept": null}}, {"key": "b", "text": "x"}]);
+    let request = ada.submit(json!({"changes": changes})).await;
+    let name = request["object"]["name"].as_str().expect("it has an object");
+    ada.decide(&request, "approve", 403).await;
+    let stale = json!({"id": request["id"], "digest": confman_operator_testing::world::DIGEST});
+    bob.decide(&stale, "approve", 409).await;
+    assert_eq!(bob.decide(&request, "approve", 200).await["state"], "Published");
+    let object = cluster.world.api::<PublishRequest>("admin").await.must_get(name).await;
+    assert_eq!(object.status.expect("a status").reviews[0].reviewer, "bob");
+    let value = ada.call("/api/v1/config/teams/payments/a%3Ameta:key", None, 200).await;
+    assert_eq!(value["value"], json!({"kept": null}));
+
+    let revert = ada.submit(json!({"reverts": request["id"]})).await;
+    assert_eq!(revert["operation"], "Delete");
+    assert_eq!(ada.decide(&revert, "withdraw", 200).await["state"], "Withdrawn");
+
+    let loosen = r#"kubectl --context platform patch confignamespace/payments --type merge \
+        --patch '{"spec": {"roles": {"editor": ["user:ada", "user:dan"]}}}' &&
+        kubectl --context platform wait --for condition=GovernancePending --timeout 60s confignamespace/payments"#;
+    assert_shows(&terminal.shows(loosen), 0, &[]);
+    let waiting = bob.call("/api/v1/publish-requests?waiting-for=me", None, 200).await;
+    assert_eq!(
+        bob.decide(&waiting["items"][0], "approve", 200).await["state"],
+        "Published"
+    );
+
+    let apply = "echo '{apiVersion: confman.io/v1alpha1, kind: ConfigSet, metadata: {name: app}, \
+        spec: {namespaceRef: {name: payments}, values: {c: 1}}}' | sed '1i ---' | kubectl apply -f -";
+    assert_shows(&terminal.shows(apply), 0, &[]);
+    let sets = ada
+        .call("/ui/config-sets?namespace=%2Fteams%2Fpayments", None, 200)
+        .await;
+    let kubernetes_namespace = &cluster.world.namespace;
+    assert_eq!(
+        sets["items"],
+        json!([{"kubernetesNamespace": kubernetes_namespace, "name": "app", "keys": ["c"]}])
+    );
+}
