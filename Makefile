@@ -144,6 +144,7 @@ lint:
 verify: prepare lint ## Check format, lints, docs, dependencies, tidiness and generated files; writes nothing
 	@$(STEP) "shellcheck" e2e/scripts/tool shellcheck --severity warning $$(git grep -l '^#!/usr/bin/env bash' -- ':!*.rs' ':!*.md')
 	@$(STEP) "go vet" e2e/scripts/go -C e2e/kube vet ./local ./pause
+	@$(STEP) "console: format, tsc, ESLint, dist" e2e/scripts/console check
 	@$(STEP) "libraries without the client feature" cargo check --package confman-api --package confman-crds --locked --quiet
 	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
 	@$(STEP) "bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
@@ -155,11 +156,13 @@ verify: prepare lint ## Check format, lints, docs, dependencies, tidiness and ge
 fix: prepare ## Rewrite what can be rewritten: format, clippy's suggestions, generated files
 	@$(STEP) "lints" cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged --quiet
 	@$(STEP) "format" cargo fmt --all
+	@$(STEP) "format the console" e2e/scripts/console format
 	@$(MAKE) generate
 
 .PHONY: generate
 generate: prepare ## Write the generated files again (every test named ...committed... holds one)
 	@$(STEP) "generated files" env CONFMAN_WRITE_GENERATED=1 INSTA_UPDATE=always cargo test --workspace --quiet committed
+	@$(STEP) "console" e2e/scripts/console build
 
 .PHONY: images
 images: prepare ## Write the images to install, without Docker, each with the list of what is in it (REGISTRY=localhost TAG=the version; release build)
@@ -199,6 +202,11 @@ bench-node: prepare ## Measure a node beside the goals of docs/reference/benchma
 	@$(STEP) "stale reads of three nodes" $(LOAD) reads --nodes 3 --clients 64,256
 	@$(STEP) "pages of 100,000 keys" $(LOAD) pages
 	@$(STEP) "10,000 watches" $(LOAD) watches
+
+.PHONY: bench-console
+bench-console: prepare ## Measure the console's first load, a namespace of 10,000 keys and a diff of 1,000 (release build)
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node
+	@$(STEP) "console" env CONFMAN_BINARIES="$(CARGO_TARGET_DIR)/release" e2e/scripts/console bench
 
 .PHONY: profile
 profile: prepare ## Count which functions a busy node spends its time in, for the next release builds (builds programs that count: 20 minutes)

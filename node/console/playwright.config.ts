@@ -1,0 +1,34 @@
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+
+import { defineConfig } from "@playwright/test";
+
+const chromium = (process.env.PATH ?? "")
+  .split(delimiter)
+  .flatMap((directory) => ["chromium", "chromium-browser", "google-chrome"].map((name) => join(directory, name)))
+  .find((path) => existsSync(path));
+
+export default defineConfig({
+  workers: 1,
+  forbidOnly: Boolean(process.env.CI),
+  reporter: "list",
+  // Generous, since other suites may share the machine. No test waits this long when it passes.
+  timeout: 240_000,
+  expect: { timeout: 30_000 },
+  use: {
+    actionTimeout: 30_000,
+    viewport: { width: 1280, height: 800 },
+    screenshot: "only-on-failure",
+    launchOptions: {
+      executablePath: process.env.CHROMIUM ?? chromium,
+      args: ["--disable-gpu", "--disable-quic"],
+    },
+  },
+  projects: [
+    { name: "unit", testDir: "tests/unit" },
+    { name: "browser", testDir: "tests/browser" },
+    { name: "kubectl", testDir: "tests", testMatch: "kubectl.spec.ts" },
+    { name: "bench", testDir: "tests", testMatch: "bench.spec.ts" },
+    { name: "screenshots", testDir: "tests", testMatch: "screenshots.spec.ts" },
+  ],
+});

@@ -1,0 +1,91 @@
+import { MantineProvider } from "@mantine/core";
+import { QueryClientProvider } from "@tanstack/react-query";
+import { lazy, type ReactNode, Suspense } from "react";
+import { Route, Router, Switch, useLocation } from "wouter";
+
+import { queryClient, useWhoami } from "./api/queries";
+import { LoginContext } from "./auth/login";
+import { type Config, useSession } from "./auth/session";
+import { SignIn } from "./auth/SignIn";
+import { ErrorBoundary } from "./components/ErrorBoundary";
+import { Empty, ErrorAlert, Loading } from "./components/states";
+import { Shell } from "./layout/Shell";
+import { AuditPage } from "./pages/AuditPage";
+import { BrowsePage } from "./pages/browse/BrowsePage";
+import { ClusterPage } from "./pages/ClusterPage";
+import { ComparePage } from "./pages/ComparePage";
+import { HistoryPage } from "./pages/HistoryPage";
+import { InboxPage } from "./pages/InboxPage";
+import { RequestPage } from "./pages/request/RequestPage";
+import { cspNonce, theme } from "./theme";
+import { BASE } from "./urls";
+
+// The editor is a third of all the code, and a reviewer never needs it.
+const EditPage = lazy(async () => ({ default: (await import("./pages/edit/EditPage")).EditPage }));
+
+export function App(): ReactNode {
+  return (
+    <MantineProvider theme={theme} defaultColorScheme="auto" getStyleNonce={cspNonce}>
+      <QueryClientProvider client={queryClient}>
+        <Router base={BASE}>
+          <Gate />
+        </Router>
+      </QueryClientProvider>
+    </MantineProvider>
+  );
+}
+
+function Gate(): ReactNode {
+  const { config, credential, error } = useSession();
+  if (!config) {
+    return (
+      <main className="page">{error ? <ErrorAlert error={error} retry={() => location.reload()} /> : <Loading />}</main>
+    );
+  }
+  return credential ? <SignedIn key={credential.secret} config={config} /> : <SignIn config={config} error={error} />;
+}
+
+function SignedIn({ config }: { config: Config }): ReactNode {
+  const whoami = useWhoami();
+  const [path] = useLocation();
+  if (!whoami.data) {
+    return (
+      <main className="page">
+        {whoami.error ? <ErrorAlert error={whoami.error} retry={whoami.refetch} /> : <Loading />}
+      </main>
+    );
+  }
+  return (
+    <LoginContext value={{ config, me: whoami.data }}>
+      <Shell>
+        <ErrorBoundary key={path}>
+          <Suspense fallback={<Loading />}>
+            <Routes />
+          </Suspense>
+        </ErrorBoundary>
+      </Shell>
+    </LoginContext>
+  );
+}
+
+function namespaceOf(parameters: Record<string, string | undefined>): string {
+  return `/${(parameters["*"] ?? "").replace(/\/+$/, "")}`;
+}
+
+function Routes(): ReactNode {
+  return (
+    <Switch>
+      <Route path="/" component={InboxPage} />
+      <Route path="/requests/:id">{({ id }) => <RequestPage id={id} />}</Route>
+      <Route path="/browse/*?">{(parameters) => <BrowsePage namespace={namespaceOf(parameters)} />}</Route>
+      <Route path="/edit/*?">{(parameters) => <EditPage namespace={namespaceOf(parameters)} />}</Route>
+      <Route path="/history/*?">{(parameters) => <HistoryPage namespace={namespaceOf(parameters)} />}</Route>
+      <Route path="/compare" component={ComparePage} />
+      <Route path="/audit" component={AuditPage} />
+      <Route path="/cluster" component={ClusterPage} />
+      <Route>
+        <Empty title="Page not found">The console has no page at this address.</Empty>
+      </Route>
+    </Switch>
+  );
+}

@@ -1,0 +1,107 @@
+// Keeps what is on the screen current: events of the watch API mark queries as stale.
+import { useDocumentVisibility } from "@mantine/hooks";
+import { createParser, type EventSourceMessage } from "eventsource-parser";
+import { useEffect, useState } from "react";
+
+import { isWithin, namespaceTarget, topmost } from "../paths";
+import { api, dataOf, noteIndex } from "./client";
+import { queryClient } from "./queries";
+import type { Schemas } from "./types";
+
+/** Browsers allow six HTTP/1.1 connections to a host, over all tabs. Further namespaces are polled. */
+const MAX_STREAMS = 2;
+const POLL_MS = 10_000;
+const RECONNECT_MS = 3000;
+/** A change set is many events; they cause one refresh. */
+const BATCH_MS = 200;
+const MAX_POSTPONEMENTS = 25;
+
+let changes: { kinds: Set<string>; namespaces: Set<string> } | undefined;
+let postponed = 0;
+
+function refresh(): void {
+  if (!changes) return;
+  const { kinds, namespaces } = changes;
+  // A read that is under way may predate the event, and restarting it on every event could starve it.
+  if (queryClient.isFetching() > 0 && ++postponed < MAX_POSTPONEMENTS) {
+    setTimeout(refresh, BATCH_MS);
+    return;
+  }
+  [changes, postponed] = [undefined, 0];
+  void queryClient.invalidateQueries({
+    predicate: ({ queryKey: [kind, path] }) => {
+      if (kind === "workflow" || kinds.has("governance")) return true;
+      const isRelated = (changed: string): boolean =>
+        typeof path === "string" && (isWithin(path, changed) || isWithin(changed, path));
+      return kind === "values" && [...namespaces].some(isRelated);
+    },
+  });
+}
+
+function noteChange(kind: string, namespace?: string): void {
+  if (!changes) setTimeout(refresh, BATCH_MS);
+  changes ??= { kinds: new Set(), namespaces: new Set() };
+  changes.kinds.add(kind);
+  if (kind === "values" && namespace) changes.namespaces.add(namespace);
+}
+
+async function watch(namespace: string, signal: AbortSignal, setConnected: (is: boolean) => void): Promise<void> {
+  let from: string | undefined;
+  const onEvent = ({ id, event, data }: EventSourceMessage): void => {
+    if (event === "values" || event === "workflow" || event === "governance") {
+      noteIndex(parseInt(id ?? "0"));
+      noteChange(event, (JSON.parse(data) as Schemas["ChangeView"]).namespace);
+    } else if (event === "reset") {
+      noteChange("governance");
+    } else if (event === "ready" && from === undefined) {
+      noteChange("workflow");
+    }
+    from = id ?? from;
+  };
+  while (!signal.aborted) {
+    try {
+      const query = { recursive: "true", types: "values,workflow,governance", from };
+      const call = api.GET("/api/v1/watch/{path}", {
+        params: { path: { path: namespaceTarget(namespace) }, query },
+        parseAs: "stream",
+        signal,
+      });
+      const reader = (await dataOf(call))?.pipeThrough(new TextDecoderStream()).getReader();
+      setConnected(true);
+      const parser = createParser({ onEvent });
+      for (let chunk = await reader?.read(); chunk && !chunk.done; chunk = await reader?.read()) {
+        parser.feed(chunk.value);
+      }
+    } catch {
+      setConnected(false);
+    }
+    await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
+    // The stream may have ended because a role was lost.
+    void queryClient.invalidateQueries({ queryKey: ["governance", "whoami"] });
+  }
+}
+
+/** Watches everything that `me` can read while the tab is visible. False while a stream is broken. */
+export function useLiveUpdates(me: Schemas["WhoamiView"]): boolean {
+  const isVisible = useDocumentVisibility() === "visible";
+  const roots = topmost(me.roles.map((role) => role.namespace)).join(" ");
+  const [broken, setBroken] = useState<Record<string, boolean>>({});
+  useEffect(() => {
+    if (!isVisible) return;
+    const namespaces = roots.split(" ").filter(Boolean);
+    const abort = new AbortController();
+    for (const namespace of namespaces.slice(0, MAX_STREAMS)) {
+      void watch(namespace, abort.signal, (isConnected) => {
+        if (!abort.signal.aborted) setBroken((others) => ({ ...others, [namespace]: !isConnected }));
+      });
+    }
+    const needsPolling = namespaces.length === 0 || namespaces.length > MAX_STREAMS;
+    const poll = needsPolling ? setInterval(() => noteChange("governance"), POLL_MS) : undefined;
+    return () => {
+      abort.abort();
+      clearInterval(poll);
+      setBroken({});
+    };
+  }, [roots, isVisible]);
+  return !Object.values(broken).includes(true);
+}

@@ -1,0 +1,192 @@
+// Reads. The first part of a query key says which events make it stale; see live.ts.
+import {
+  QueryClient,
+  useInfiniteQuery,
+  useQuery,
+  type InfiniteData,
+  type UseInfiniteQueryResult,
+  type UseQueryResult,
+} from "@tanstack/react-query";
+
+import { onSessionChange } from "../auth/session";
+import { keyTarget, namespaceTarget } from "../paths";
+import { api, ApiError, dataOf, fresh, hasStatus, send } from "./client";
+import type { ConfigSet, EffectiveValue, Namespace, PublishRequest, Schemas } from "./types";
+
+const MAX_PAGE = "1000";
+
+export const queryClient = new QueryClient({
+  defaultOptions: {
+    queries: {
+      staleTime: 5000,
+      networkMode: "always",
+      retry: (failures, error) => failures < 2 && !(error instanceof ApiError && error.problem.status < 500),
+    },
+    mutations: { networkMode: "always" },
+  },
+});
+
+// What one login has read is not for the next.
+onSessionChange(() => queryClient.clear());
+
+interface Page<T> {
+  items: T[];
+  pagination: Schemas["Pagination"];
+}
+
+async function allPages<T>(read: (cursor?: string) => Promise<Page<T>>, progress?: (items: T[]) => void): Promise<T[]> {
+  let items: T[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await read(cursor);
+    items = items.concat(page.items);
+    cursor = page.pagination.nextCursor ?? undefined;
+    if (cursor) progress?.(items);
+  } while (cursor);
+  return items;
+}
+
+export type Pages<T> = UseInfiniteQueryResult<T[]>;
+
+function flatten<T>({ pages }: InfiniteData<Page<T>>): T[] {
+  return pages.flatMap((page) => page.items);
+}
+
+/** A list that grows on request. Nodes bound the work for a page, so empty ones are skipped, up to a point. */
+export function usePages<T>(queryKey: unknown[], read: (cursor?: string) => Promise<Page<T>>): Pages<T> {
+  return useInfiniteQuery({
+    queryKey,
+    initialPageParam: undefined as string | undefined,
+    getNextPageParam: (page: Page<T>) => page.pagination.nextCursor ?? undefined,
+    select: flatten<T>,
+    queryFn: async ({ pageParam }) => {
+      let page = await read(pageParam);
+      for (let skipped = 0; skipped < 20 && page.items.length === 0 && page.pagination.nextCursor; skipped++) {
+        page = await read(page.pagination.nextCursor);
+      }
+      return page;
+    },
+  });
+}
+
+export function useWhoami(): UseQueryResult<Schemas["WhoamiView"]> {
+  return useQuery({ queryKey: ["governance", "whoami"], queryFn: () => dataOf(api.GET("/api/v1/whoami")) });
+}
+
+export function useNamespaces(): UseQueryResult<Namespace[]> {
+  const read = (cursor?: string): Promise<Schemas["NamespacePage"]> =>
+    dataOf(api.GET("/api/v1/namespaces", { params: { query: { ...fresh(), limit: MAX_PAGE, cursor } } }));
+  return useQuery({ queryKey: ["governance", "namespaces"], queryFn: () => allPages(read) as Promise<Namespace[]> });
+}
+
+/** Undefined while loading, and for a namespace that this login cannot read. */
+export function useNamespace(path: string): Namespace | undefined {
+  return useNamespaces().data?.find((namespace) => namespace.path === path);
+}
+
+export function useRequest(id: string): UseQueryResult<PublishRequest> {
+  return useQuery({
+    queryKey: ["workflow", "request", id],
+    queryFn: async () => {
+      const params = { path: { id }, query: fresh() };
+      return (await dataOf(api.GET("/api/v1/publish-requests/{id}", { params }))) as PublishRequest;
+    },
+  });
+}
+
+export interface RequestFilter {
+  namespace?: string;
+  state?: string;
+  submitter?: string;
+  "waiting-for"?: string;
+}
+
+export function useRequests(filter: RequestFilter): Pages<Schemas["PublishRequestItem"]> {
+  return usePages(["workflow", "requests", filter], (cursor) =>
+    dataOf(api.GET("/api/v1/publish-requests", { params: { query: { ...fresh(), ...filter, limit: "50", cursor } } })),
+  );
+}
+
+export interface Values {
+  items: EffectiveValue[];
+  /** False while later pages are still loading. */
+  complete: boolean;
+}
+
+/** The effective values of a namespace. The first page shows at once, and secrets are dropped on arrival. */
+export function useValues(namespace: string | undefined): UseQueryResult<Values> {
+  const queryKey = ["values", namespace, "effective"];
+  const read = async (cursor?: string): Promise<Page<EffectiveValue>> => {
+    const params = {
+      path: { path: namespaceTarget(namespace ?? "/") },
+      query: { ...fresh(), limit: MAX_PAGE, cursor },
+    };
+    const page = (await dataOf(api.GET("/api/v1/effective/{path}", { params }))) as
+      Page<EffectiveValue> | EffectiveValue;
+    if (!("items" in page)) throw new Error("This path names a key, not a namespace.");
+    return { ...page, items: page.items.map((item) => (item.sensitive ? { ...item, value: undefined } : item)) };
+  };
+  const showEarly = (items: EffectiveValue[]): void => {
+    queryClient.setQueryData<Values>(queryKey, (shown) => (shown ? undefined : { items, complete: false }));
+  };
+  return useQuery({
+    queryKey,
+    enabled: namespace !== undefined,
+    structuralSharing: false,
+    // A change set between two pages is a conflict, and the listing must start again.
+    retry: (failures, error) => failures < 2 && !hasStatus(error, 400, 401, 403, 404),
+    queryFn: async () => ({ items: await allPages(read, showEarly), complete: true }),
+  });
+}
+
+/** The first keys in a namespace and below it that begin with `prefix`. */
+export function useKeysBelow(namespace: string, prefix: string): UseQueryResult<Schemas["KeyPage"]> {
+  return useQuery({
+    queryKey: ["values", namespace, "below", prefix],
+    enabled: prefix !== "",
+    queryFn: async () => {
+      const query = { ...fresh(), recursive: "true", prefix, limit: MAX_PAGE };
+      const params = { path: { path: namespaceTarget(namespace) }, query };
+      return (await dataOf(api.GET("/api/v1/config/{path}", { params }))) as Schemas["KeyPage"];
+    },
+  });
+}
+
+export interface VersionReference {
+  namespace: string;
+  key: string;
+  version: number;
+}
+
+/** One version's value. Reading it would reveal a secret, so ask only for a version that is known not to be one. */
+export function useVersion(reference: VersionReference | undefined): UseQueryResult<Schemas["ConfigValueView"]> {
+  return useQuery({
+    queryKey: ["version", reference],
+    enabled: reference !== undefined,
+    staleTime: Infinity,
+    queryFn: async () => {
+      const { namespace = "/", key = "", version } = reference ?? {};
+      const params = { path: { path: keyTarget(namespace, key) }, query: { ...fresh(), version: String(version) } };
+      return (await dataOf(api.GET("/api/v1/config/{path}", { params }))) as Schemas["ConfigValueView"];
+    },
+  });
+}
+
+/** Only `kubectl confman ui` can list them: nodes do not know ConfigSets. */
+export function useConfigSets(namespace: string, enabled: boolean): ConfigSet[] {
+  const { data } = useQuery({
+    queryKey: ["values", namespace, "config-sets"],
+    enabled,
+    queryFn: async () => {
+      const response = await send(new Request(`/ui/config-sets?${new URLSearchParams({ namespace })}`));
+      return ((await response.json()) as { items: ConfigSet[] }).items;
+    },
+  });
+  return data ?? [];
+}
+
+/** The readable namespaces that `namespace` inherits from, nearest first. */
+export function useAncestors(namespace: Namespace | undefined): Namespace[] {
+  const all = useNamespaces().data;
+  return (namespace?.effective?.inheritsFrom ?? []).flatMap((path) => all?.find((each) => each.path === path) ?? []);
+}

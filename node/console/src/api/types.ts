@@ -1,0 +1,67 @@
+// Short names for the generated types, and the shapes that the OpenAPI description leaves open.
+import type { components } from "./openapi";
+
+export type Schemas = components["schemas"];
+
+export type ReviewAction = "approve" | "reject" | "publish" | "withdraw";
+
+export interface KubernetesObject {
+  kubernetesNamespace: string;
+  name: string;
+}
+
+export interface ConfigSet extends KubernetesObject {
+  keys: string[];
+}
+
+export interface Violation {
+  pointer: string;
+  keyword: string;
+  message: string;
+  choices?: Record<string, string>;
+}
+
+export interface KeyMeta {
+  description?: string;
+  tags?: string[];
+  final?: boolean;
+}
+
+interface Loosens {
+  loosens: string;
+  loosened?: { what: string }[];
+}
+
+/** Exactly one member is present. */
+export interface GovernanceChange {
+  settings?: Loosens & { settings: unknown; claim: KubernetesObject | null };
+  cluster?: Loosens & { governance: unknown };
+  entry?: { key: string; meta: unknown };
+  identity?: unknown;
+  stampKey?: unknown;
+}
+
+export type Refusal = Schemas["RefusalView"];
+
+export interface Warning {
+  code: string;
+  key?: string | null;
+  message: string;
+}
+
+export type PublishRequest = Omit<Schemas["PublishRequestView"], "governance"> & {
+  governance?: GovernanceChange;
+  warnings?: Warning[];
+};
+
+export type Namespace = Omit<Schemas["NamespaceView"], "managedBy"> & {
+  managedBy?: KubernetesObject | null;
+};
+
+export type Problem = Omit<Schemas["Problem"], "violations"> & { violations?: Violation[]; warnings?: Warning[] };
+export type EffectiveValue = Schemas["EffectiveValueView"];
+export type DiffEntry = Schemas["DiffEntryView"];
+
+/** `json` is the text as typed, so that the node refuses a number that the browser would round. */
+export type KeyChange = Omit<Schemas["KeyChangeBody"], "value"> & { json?: string };
+export type Submission = Omit<Schemas["ChangeSetBody"], "changes"> & { changes?: KeyChange[] };

@@ -1,0 +1,110 @@
+import { keepPreviousData, useQuery, type UseQueryResult } from "@tanstack/react-query";
+
+import { keyTarget } from "../paths";
+import { api, ApiError, dataOf } from "./client";
+import type { KeyChange, PublishRequest, ReviewAction, Schemas, Submission } from "./types";
+
+/** The most that a PublishRequest object holds for one key. */
+const MAX_OBJECT_VALUE_BYTES = 128 * 1024;
+
+/** Why `text` is not JSON, if it is not. */
+export function jsonError(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
+
+/** Splices each change's JSON text in as it was typed. */
+export function serialize({ changes, ...rest }: Submission): string {
+  const withMember = (object: object, member: string): string => `${JSON.stringify(object).slice(0, -1)},${member}}`;
+  const change = ({ json, ...fields }: KeyChange): string => {
+    if (json === undefined) return JSON.stringify(fields);
+    if (jsonError(json)) throw new Error(`The value of ${fields.key} is not JSON.`);
+    return withMember(fields, `"value":${json}`);
+  };
+  return changes ? withMember(rest, `"changes":[${changes.map(change).join(",")}]`) : JSON.stringify(rest);
+}
+
+async function post(submission: Submission, dryRun: boolean, idempotencyKey?: string): Promise<PublishRequest> {
+  const call = api.POST("/api/v1/publish-requests", {
+    params: { query: dryRun ? { dryRun: "true" } : {}, header: { "Idempotency-Key": idempotencyKey } },
+    body: submission,
+    bodySerializer: () => serialize(submission),
+  });
+  return (await dataOf(call)) as PublishRequest;
+}
+
+/** What submitting would come to. While a newer submission is checked, the last answer stays as placeholder data. */
+export function useDryRun(submission: Submission | undefined): UseQueryResult<PublishRequest> {
+  return useQuery({
+    queryKey: ["values", submission?.namespace, "dry-run", submission],
+    enabled: submission !== undefined,
+    gcTime: 0,
+    placeholderData: submission && keepPreviousData,
+    queryFn: () => post(submission as Submission, true),
+  });
+}
+
+const unanswered = new Map<string, string>();
+
+/** Repeating a write that failed reuses its Idempotency-Key if the outcome is unknown, so it happens once. */
+async function once<T>(write: unknown, send: (idempotencyKey: string) => Promise<T>): Promise<T> {
+  const name = JSON.stringify(write);
+  const key = unanswered.get(name) ?? `console-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
+  unanswered.delete(name);
+  try {
+    return await send(key);
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.problem.status >= 500) unanswered.set(name, key);
+    throw error;
+  }
+}
+
+export function submit(submission: Submission): Promise<PublishRequest> {
+  return once(submission, (key) => post(submission, false, key));
+}
+
+/** Moves secrets and large values into drafts, which keeps them out of Kubernetes objects. */
+export async function withDrafts(submission: Submission, secrets: Set<string>): Promise<Submission> {
+  if (!submission.changes) return submission;
+  const changes: KeyChange[] = [];
+  for (const change of submission.changes) {
+    const { json, text, binary, ...rest } = change;
+    const bytes = binary == null ? undefined : Uint8Array.from(atob(binary), (byte) => byte.charCodeAt(0));
+    const content = json ?? text ?? bytes;
+    const body = new Blob([content ?? ""]);
+    if (content === undefined || !(secrets.has(change.key) || body.size > MAX_OBJECT_VALUE_BYTES)) {
+      changes.push(change);
+      continue;
+    }
+    const type = bytes ? "application/octet-stream" : json === undefined ? "text/plain" : "application/json";
+    const call = api.PUT("/api/v1/drafts/{path}", {
+      params: { path: { path: keyTarget(submission.namespace, change.key) } },
+      headers: { "Content-Type": type },
+      body,
+      bodySerializer: () => body,
+    });
+    changes.push({ ...rest, draft: (await dataOf(call)).digest });
+  }
+  return { ...submission, changes };
+}
+
+/** The digest is that of the request on the screen, so the decision holds for nothing else. */
+export async function decide({ id, digest }: PublishRequest, action: ReviewAction, comment: string): Promise<void> {
+  const body = { digest, comment: comment.trim() || undefined };
+  await api.POST("/api/v1/publish-requests/{id}/{action}", { params: { path: { id, action } }, body });
+}
+
+/** Returns the request if the namespace has rollbacks reviewed after all. */
+export async function rollBack(namespace: string, key: string, body: Schemas["RollbackBody"]): Promise<string | null> {
+  const path = { path: keyTarget(namespace, key) };
+  const result = await once([path, body], (idempotencyKey) =>
+    dataOf(
+      api.POST("/api/v1/rollback/{path}", { params: { path, header: { "Idempotency-Key": idempotencyKey } }, body }),
+    ),
+  );
+  return "id" in result ? result.id : null;
+}

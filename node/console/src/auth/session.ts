@@ -1,0 +1,131 @@
+// How this console logs in, and the credential of this tab.
+import { useSyncExternalStore } from "react";
+
+import { load, save } from "../storage";
+import { BASE } from "../urls";
+
+export interface Provider {
+  name: string;
+  issuer: string;
+  clientId: string;
+  scopes: string[];
+}
+
+/** The answer of /ui/config.json. */
+export interface Config {
+  mode: "node" | "dev" | "kubectl";
+  providers?: Provider[];
+  users?: { name: string; token: string }[];
+  context?: string;
+}
+
+export interface Credential {
+  kind: "token" | "apiKey";
+  secret: string;
+  /** The name of a sample user, whose token changes whenever the node starts. */
+  sampleUser?: string;
+}
+
+interface Session {
+  config?: Config;
+  credential?: Credential;
+  /** Why there is no config or no credential. */
+  error?: unknown;
+}
+
+let session: Session = {};
+const listeners = new Set<() => void>();
+
+function update(next: Session): void {
+  session = next;
+  for (const listener of listeners) listener();
+}
+
+export function onSessionChange(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+export function useSession(): Session {
+  return useSyncExternalStore(onSessionChange, () => session);
+}
+
+export function authHeaders(): Record<string, string> {
+  const { credential } = session;
+  if (!credential) return {};
+  return credential.kind === "apiKey"
+    ? { "X-API-Key": credential.secret }
+    : { Authorization: `Bearer ${credential.secret}` };
+}
+
+/** Real credentials stay in this tab. Those of a local process are shared, so that a link opens in a new one. */
+function setCredential(credential: Credential | undefined, error?: unknown): void {
+  save("sessionStorage", "credential", credential);
+  if (credential && (credential.sampleUser || session.config?.mode === "kubectl")) {
+    save("localStorage", "credential", credential);
+  }
+  update({ config: session.config, credential, error });
+}
+
+export function signIn(credential: Credential): void {
+  if (credential.secret !== session.credential?.secret) setCredential(credential);
+}
+
+export function signInAsSampleUser({ name, token }: { name: string; token: string }): void {
+  signIn({ kind: "token", secret: token, sampleUser: name });
+}
+
+/** Also forgets unsent edits and comments, which an expired login does not. */
+export function signOut(): void {
+  save("localStorage", "credential", undefined);
+  sessionStorage.clear();
+  location.assign(`${BASE}/`);
+}
+
+/** A request with these headers got 401. A late answer to an earlier login ends nothing. */
+export function expire(headers: Record<string, string>, error: Error): void {
+  if (session.credential && JSON.stringify(headers) === JSON.stringify(authHeaders())) setCredential(undefined, error);
+}
+
+/** The secret in the link that `kubectl confman ui` prints. It is removed from the address bar. */
+function takeLinkSecret(): string | null {
+  const secret = new URLSearchParams(location.hash.slice(1)).get("token");
+  if (secret !== null) history.replaceState(null, "", location.pathname + location.search);
+  return secret;
+}
+
+async function findCredential(config: Config, linkSecret: string | null): Promise<Credential | undefined> {
+  if (config.mode === "kubectl") {
+    // Never from a node's link, which would let its author choose whom the reader acts as.
+    if (linkSecret) return { kind: "token", secret: linkSecret };
+    return load("localStorage", "credential") as Credential | undefined;
+  }
+  if (location.pathname === `${BASE}/callback`) {
+    const { finishLogin } = await import("./oidc");
+    return { kind: "token", secret: await finishLogin(config.providers ?? []) };
+  }
+  const stored = (load("sessionStorage", "credential") ?? load("localStorage", "credential")) as Credential | undefined;
+  if (!stored?.sampleUser) return stored;
+  const user = config.users?.find(({ name }) => name === stored.sampleUser);
+  return user && { ...stored, secret: user.token };
+}
+
+export async function start(): Promise<void> {
+  const linkSecret = takeLinkSecret();
+  let config: Config | undefined;
+  try {
+    const response = await fetch(`${BASE}/config.json`, { cache: "no-store" });
+    if (!response.ok) throw new Error(`The console's settings cannot be loaded: HTTP ${response.status}.`);
+    config = (await response.json()) as Config;
+    const credential = await findCredential(config, linkSecret);
+    session = { config };
+    setCredential(credential);
+  } catch (error) {
+    update({ config, error });
+  }
+  // Pasting a new link into an open tab changes only the fragment.
+  addEventListener("hashchange", () => {
+    const secret = takeLinkSecret();
+    if (secret && config?.mode === "kubectl") signIn({ kind: "token", secret });
+  });
+}

@@ -1,0 +1,90 @@
+// Commands and manifests for what this login cannot do in the console. People paste them into a shell.
+import type { KeyChange, KubernetesObject, PublishRequest, ReviewAction } from "./api/types";
+import { hexOf, INVISIBLE } from "./text";
+
+export function shellCommand(words: string[]): string {
+  return words.map((word) => (/^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ");
+}
+
+/** How the plugin names a request; undefined for one that has no object in Kubernetes. */
+export function pluginTarget({ object, governance }: PublishRequest): string[] | undefined {
+  if (object) return [object.name, "-n", object.kubernetesNamespace];
+  const claim = governance?.settings?.claim;
+  if (claim) return [`namespace/${claim.name}`, "-n", claim.kubernetesNamespace];
+  return undefined;
+}
+
+export function kubectlReview(request: PublishRequest, action: ReviewAction): string | undefined {
+  // Nodes do not tell the name of their ConfmanCluster. This lists the change with the command that decides it.
+  if (request.governance?.cluster) return "kubectl confman review";
+  const target = pluginTarget(request);
+  const digest = action === "withdraw" ? [] : ["--digest", request.digest];
+  return target && shellCommand(["kubectl", "confman", action, ...target, ...digest]);
+}
+
+export function curlReview({ id, digest }: PublishRequest, action: ReviewAction): string {
+  const body = shellCommand(["--json", JSON.stringify({ digest })]);
+  const path = shellCommand([`/api/v1/publish-requests/${id}/${action}`]);
+  return `curl -H "Authorization: Bearer $CONFMAN_TOKEN" ${body} "$CONFMAN_URL"${path}`;
+}
+
+/** A double-quoted YAML scalar on one line, which no parser reads as anything but this string. */
+function quoted(text: string): string {
+  return JSON.stringify(text).replace(INVISIBLE, (character) => `\\U${hexOf(character, 8)}`);
+}
+
+function members(object: object): string {
+  const present = Object.entries(object).filter(([, value]) => value != null);
+  return present.map(([name, value]) => `${name}: ${typeof value === "string" ? quoted(value) : value}`).join(", ");
+}
+
+/** Submits through Kubernetes. It holds the values, so the caller must leave out secrets. */
+export function kubectlSubmit(owner: KubernetesObject, name: string, changes: KeyChange[], reason: string): string {
+  return [
+    "kubectl create -f - <<'EOF'",
+    "apiVersion: confman.io/v1alpha1",
+    "kind: PublishRequest",
+    `metadata: {${members({ name, namespace: owner.kubernetesNamespace })}}`,
+    "spec:",
+    `  namespaceRef: {${members({ name: owner.name })}}`,
+    ...(reason ? [`  reason: ${quoted(reason)}`] : []),
+    "  changes:",
+    ...changes.map((change) => `    - {${members(change)}}`),
+    "EOF",
+  ].join("\n");
+}
+
+export function kubectlRevert(request: PublishRequest, reason: string): string | undefined {
+  const target = pluginTarget(request);
+  return target && shellCommand(["kubectl", "confman", "revert", ...target, ...(reason ? [`--reason=${reason}`] : [])]);
+}
+
+/** Kubernetes tools change nulls and large numbers, so only simple JSON goes under `values`. */
+function configSetEntry({ json, text, secretRef, binary }: KeyChange): [section: string, value: string] | undefined {
+  if (text != null) return ["values", quoted(text)];
+  if (secretRef != null) return ["secretRefs", quoted(secretRef)];
+  if (binary != null) return ["binaryValues", quoted(binary)];
+  if (json == null) return undefined;
+  const isSimple = /^(true|false|-?\d{1,15}(\.\d+)?)$/.test(json.trim());
+  return isSimple ? ["values", json.trim()] : ["jsonValues", quoted(json)];
+}
+
+/** The lines to change in the manifest of a ConfigSet. */
+export function configSetYaml(set: KubernetesObject, changes: KeyChange[]): string {
+  const sections = new Map<string, string[]>();
+  const removals: string[] = [];
+  for (const change of changes) {
+    const entry = configSetEntry(change);
+    if (entry) sections.set(entry[0], [...(sections.get(entry[0]) ?? []), `    ${quoted(change.key)}: ${entry[1]}`]);
+    else removals.push(`  # Remove ${quoted(change.key)}; with prune: true that deletes it.`);
+  }
+  return [
+    "apiVersion: confman.io/v1alpha1",
+    "kind: ConfigSet",
+    `metadata: {${members({ name: set.name, namespace: set.kubernetesNamespace })}}`,
+    "spec:",
+    "  # Only the changed keys: keep the rest of your manifest.",
+    ...[...sections].flatMap(([section, lines]) => [`  ${section}:`, ...lines]),
+    ...removals,
+  ].join("\n");
+}

@@ -1,0 +1,33 @@
+import { CpuIcon, KeyIcon, PeopleIcon } from "@primer/octicons-react";
+import type { ReactNode } from "react";
+
+import { Visible } from "./Visible";
+
+const ICONS = new Map([
+  ["group", PeopleIcon],
+  ["key", KeyIcon],
+  ["serviceaccount", CpuIcon],
+]);
+
+export function Avatar({ principal }: { principal: string }): ReactNode {
+  const Icon = ICONS.get(principal.split(":")[0] ?? "");
+  const name = principal.split(/[:/]/).at(-1) ?? "";
+  const hue = Array.from(name).reduce((sum, letter) => (sum * 47 + letter.charCodeAt(0)) % 360, 0);
+  return (
+    <span className="avatar" aria-hidden style={{ background: `oklch(0.48 0.13 ${hue})` }}>
+      {Icon ? <Icon size={12} /> : <span data-initial={/[\p{L}\p{N}]/u.exec(name)?.[0] ?? "?"} />}
+    </span>
+  );
+}
+
+/** The realm stays: `corp/ada` and `ada` can be different people. */
+export function Principal({ name, avatar = false }: { name: string; avatar?: boolean }): ReactNode {
+  return (
+    <span className="principal" title={name}>
+      {avatar && <Avatar principal={name} />}
+      <bdi>
+        <Visible text={name.replace(/^user:(?!group:|key:|serviceaccount:)/, "")} />
+      </bdi>
+    </span>
+  );
+}

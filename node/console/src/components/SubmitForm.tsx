@@ -1,0 +1,125 @@
+import { Button, Loader, Textarea } from "@mantine/core";
+import { useMutation, type UseQueryResult } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+import { useLocation } from "wouter";
+
+import { queryClient, useNamespace } from "../api/queries";
+import type { Namespace, PublishRequest, Submission } from "../api/types";
+import { submit, withDrafts } from "../api/writes";
+import { useLogin } from "../auth/login";
+import { kubectlSubmit, shellCommand } from "../commands";
+import { count } from "../text";
+import { urls } from "../urls";
+import { CodeBlock } from "./CodeBlock";
+import { Impact, Warnings } from "./consequences";
+import { ErrorAlert, Notice } from "./states";
+
+interface Props {
+  namespace: string;
+  /** Undefined while there is nothing to submit. */
+  submission: Submission | undefined;
+  dryRun: UseQueryResult<PublishRequest>;
+  /** True while `dryRun` is of an earlier submission. */
+  isBehind?: boolean;
+  reason: string;
+  onReasonChange: (reason: string) => void;
+  onSubmitted?: () => void;
+  /** Does the same through Kubernetes, where a manifest of the changes cannot. */
+  command?: string;
+}
+
+/** Includes unchanged keys, whose values are sent too. */
+export function secretKeys(request: PublishRequest | undefined): Set<string> {
+  const all = request?.key ? [{ ...request, key: request.key }] : (request?.changes ?? []);
+  return new Set(all.filter((change) => change.sensitive && change.type !== "secret-ref").map(({ key }) => key));
+}
+
+/** The node's verdict on a submission, its reason, and the button that submits it. */
+export function SubmitForm(props: Props): ReactNode {
+  const { submission, dryRun, reason } = props;
+  const { config } = useLogin();
+  const [, navigate] = useLocation();
+  const namespace = useNamespace(props.namespace);
+  const isChecking =
+    submission !== undefined && (props.isBehind === true || dryRun.isPending || dryRun.isPlaceholderData);
+  const checked = submission && !isChecking && !dryRun.error ? dryRun.data : undefined;
+  const changesNothing = checked?.review?.diff?.entries.length === 0;
+  const isClosed = config.mode !== "kubectl" && namespace?.effective?.workflow.channels?.http === false;
+
+  const send = useMutation({
+    mutationFn: async (body: Submission) =>
+      submit(config.mode === "kubectl" ? await withDrafts(body, secretKeys(checked)) : body),
+    onSuccess: ({ id }) => {
+      void queryClient.invalidateQueries({ queryKey: ["workflow"] });
+      navigate(urls.request(id));
+      props.onSubmitted?.();
+    },
+  });
+
+  const shown = submission && !dryRun.error ? dryRun.data : undefined;
+  return (
+    <form
+      className="stack"
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (submission) send.mutate({ ...submission, reason: reason.trim() || undefined });
+      }}
+    >
+      <Textarea
+        label="Reason"
+        placeholder="Tell the reviewers why"
+        rows={3}
+        resize="vertical"
+        value={reason}
+        onChange={(event) => props.onReasonChange(event.target.value)}
+      />
+      {submission && <ErrorAlert error={dryRun.error} />}
+      {shown && <Warnings request={shown} />}
+      <ErrorAlert error={send.error} />
+      {isClosed ? (
+        <ClosedChannel {...props} owner={namespace} checked={checked} />
+      ) : (
+        <Button type="submit" className="go" disabled={!checked || changesNothing} loading={send.isPending}>
+          Submit for review
+        </Button>
+      )}
+      <p className="muted small row" role="status">
+        {isChecking && (
+          <>
+            <Loader size={12} /> Checking…
+          </>
+        )}
+        {changesNothing && "These values are live already."}
+        {checked?.review && !changesNothing && `Valid. It needs ${count(checked.review.approvalsNeeded, "approval")}.`}
+      </p>
+      {shown?.review?.impact && <Impact namespace={props.namespace} impact={shown.review.impact} />}
+    </form>
+  );
+}
+
+function ClosedChannel(props: Props & { owner: Namespace; checked: PublishRequest | undefined }): ReactNode {
+  const { owner, checked, submission, reason } = props;
+  const [name] = useState(() => `edit-${Date.now().toString(36)}`);
+  const object = owner.managedBy;
+  const secrets = secretKeys(checked);
+  const holdsSecret = submission?.changes?.some(({ key, operation }) => secrets.has(key) && !operation);
+  const manifest =
+    object && checked && submission?.changes && !holdsSecret
+      ? kubectlSubmit(object, name, submission.changes, reason.trim())
+      : undefined;
+  const command = props.command ?? manifest;
+  return (
+    <Notice tone="info" title={`${owner.path} takes requests only through Kubernetes`}>
+      {command && (
+        <>
+          <p>This command submits the change as your Kubernetes user:</p>
+          <CodeBlock text={command} />
+        </>
+      )}
+      <p>{command ? "Or open" : "Open"} a console that can submit it:</p>
+      <CodeBlock
+        text={shellCommand(["kubectl", "confman", "ui", ...(object ? ["-n", object.kubernetesNamespace] : [])])}
+      />
+    </Notice>
+  );
+}

@@ -1,0 +1,28 @@
+import { type ReactNode, useSyncExternalStore } from "react";
+
+const relative = new Intl.RelativeTimeFormat("en");
+const absolute = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+
+function everyMinute(listener: () => void): () => void {
+  const timer = setInterval(listener, 60_000);
+  return () => clearInterval(timer);
+}
+
+function ago(time: Date): string {
+  const minutes = Math.floor((Date.now() - time.getTime()) / 60_000);
+  if (minutes < 1) return "just now";
+  if (minutes < 60) return relative.format(-minutes, "minute");
+  if (minutes < 24 * 60) return relative.format(-Math.floor(minutes / 60), "hour");
+  if (minutes < 30 * 24 * 60) return relative.format(-Math.floor(minutes / (24 * 60)), "day");
+  return `on ${time.toLocaleDateString(undefined, { dateStyle: "medium" })}`;
+}
+
+export function Time({ at, exact = false }: { at: string; exact?: boolean }): ReactNode {
+  const time = new Date(at);
+  const text = useSyncExternalStore(everyMinute, () => (exact ? absolute.format(time) : ago(time)));
+  return (
+    <time dateTime={at} title={exact ? at : absolute.format(time)}>
+      {text}
+    </time>
+  );
+}

@@ -1,0 +1,118 @@
+// Loading, empty and error states, and notices.
+import { Button, Skeleton } from "@mantine/core";
+import { AlertIcon, CheckCircleIcon, type Icon, InfoIcon, SearchIcon, StopIcon } from "@primer/octicons-react";
+import type { ReactNode } from "react";
+
+import { ApiError } from "../api/client";
+import type { Pages } from "../api/queries";
+import type { Violation } from "../api/types";
+import { Name, Visible } from "./Visible";
+
+export function Loading(): ReactNode {
+  return (
+    <div className="stack padded" role="status" aria-label="Loading">
+      {["40%", "90%", "75%"].map((width) => (
+        <Skeleton key={width} height={16} width={width} />
+      ))}
+    </div>
+  );
+}
+
+interface EmptyProps {
+  icon?: Icon;
+  title: string;
+  children?: ReactNode;
+}
+
+export function Empty({ icon: Picture = SearchIcon, title, children }: EmptyProps): ReactNode {
+  return (
+    <div className="empty">
+      <Picture size={24} />
+      <h2>{title}</h2>
+      <div>{children}</div>
+    </div>
+  );
+}
+
+const TONES = { info: InfoIcon, success: CheckCircleIcon, warning: AlertIcon, danger: StopIcon };
+
+interface NoticeProps {
+  tone: keyof typeof TONES;
+  title?: ReactNode;
+  children?: ReactNode;
+}
+
+export function Notice({ tone, title, children }: NoticeProps): ReactNode {
+  const Picture = TONES[tone];
+  return (
+    <div className="notice" data-tone={tone} role={tone === "danger" ? "alert" : "status"}>
+      <Picture />
+      <div>
+        {title && <strong>{title}</strong>}
+        {children}
+      </div>
+    </div>
+  );
+}
+
+export function Violations({ violations }: { violations: Pick<Violation, "pointer" | "message">[] }): ReactNode {
+  return (
+    <ul>
+      {violations.map(({ pointer, message }, index) => (
+        <li key={index}>
+          {pointer.length > 1 && <Name text={pointer.slice(1)} />} <Visible text={message} />
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+/** Nothing if there is no error. */
+export function ErrorAlert({ error, retry }: { error: unknown; retry?: () => unknown }): ReactNode {
+  if (!error) return null;
+  const problem = error instanceof ApiError ? error.problem : undefined;
+  return (
+    <Notice tone="danger" title={problem?.title ?? "Something went wrong"}>
+      {problem?.violations?.length ? (
+        <Violations violations={problem.violations} />
+      ) : (
+        <p>
+          <Visible text={error instanceof Error ? error.message : "The cause is unknown."} />
+          {problem?.limit && ` (${problem.limit})`}
+        </p>
+      )}
+      {problem?.warnings && (
+        <Violations violations={problem.warnings.map(({ key, message }) => ({ pointer: `/${key ?? ""}`, message }))} />
+      )}
+      {problem?.traceId && problem.status >= 500 && <p className="muted">Trace ID {problem.traceId}</p>}
+      {retry && (
+        <Button variant="default" size="xs" onClick={() => void retry()}>
+          Try again
+        </Button>
+      )}
+    </Notice>
+  );
+}
+
+/** For a query without data: its error, or a placeholder. */
+export function Pending({ query }: { query: { error: unknown; refetch: () => unknown } }): ReactNode {
+  return query.error ? <ErrorAlert error={query.error} retry={query.refetch} /> : <Loading />;
+}
+
+export function LoadMore({ pages }: { pages: Pages<unknown> }): ReactNode {
+  return (
+    <>
+      {pages.data && <ErrorAlert error={pages.error} retry={pages.refetch} />}
+      {pages.hasNextPage && (
+        <Button
+          variant="default"
+          mx="auto"
+          loading={pages.isFetchingNextPage}
+          onClick={() => void pages.fetchNextPage()}
+        >
+          Load more
+        </Button>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,90 @@
+// Unsent edits. They are kept for each login and namespace in this tab, so they survive a reload and an expired login.
+import { useSyncExternalStore } from "react";
+
+import type { KeyChange } from "./api/types";
+import { jsonError } from "./api/writes";
+import { useLogin } from "./auth/login";
+import { load, save } from "./storage";
+import { putOf, type Stored } from "./values";
+
+/** Which member of a change holds the value. */
+export type Format = "text" | "json" | "secretRef" | "binary";
+
+export interface Edit {
+  key: string;
+  format: Format;
+  text: string;
+  /** The namespace's own version when the edit began, 0 for none. */
+  expectedVersion: number;
+  isDeleted?: boolean;
+  /** Secrets are masked, and are never written to the browser's storage. */
+  isSecret?: boolean;
+}
+
+export interface Unsent {
+  edits: Edit[];
+  reason: string;
+  resubmits?: string;
+  /** True if the browser's storage had no room. */
+  isUnsaved?: boolean;
+}
+
+export const NOTHING_UNSENT: Unsent = { edits: [], reason: "" };
+
+export function editOfChange(change: KeyChange, expectedVersion: number): Edit {
+  const format = (["json", "secretRef", "binary"] as const).find((each) => change[each] != null) ?? "text";
+  return { key: change.key, format, text: change[format] ?? "", expectedVersion };
+}
+
+export function editOf(key: string, stored: Stored | undefined, expectedVersion: number): Edit {
+  if (stored?.value !== undefined && !stored.sensitive) return editOfChange(putOf(key, stored), expectedVersion);
+  const format = stored?.type === "secret-ref" ? "secretRef" : "text";
+  return { key, format, text: "", expectedVersion, isSecret: stored?.sensitive };
+}
+
+/** What keeps an edit from being sent at all. Everything else is for the node to judge. */
+export function incompleteness({ format, text, isDeleted, isSecret }: Edit): string | undefined {
+  if (isDeleted) return undefined;
+  if (isSecret && text === "") return "Enter the new secret.";
+  const error = format === "json" ? jsonError(text) : undefined;
+  // The parser's message quotes the text.
+  return error && (isSecret ? "This is not JSON." : `This is not JSON: ${error}`);
+}
+
+export function changeOf({ key, format, text, expectedVersion, isDeleted }: Edit): KeyChange {
+  return isDeleted ? { key, operation: "Delete", expectedVersion } : { key, [format]: text, expectedVersion };
+}
+
+const unsent = new Map<string, Unsent>();
+const listeners = new Set<() => void>();
+
+function subscribe(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+function read(name: string): Unsent {
+  const found = unsent.get(name) ?? (load("sessionStorage", name) as Unsent | undefined) ?? NOTHING_UNSENT;
+  unsent.set(name, found);
+  return found;
+}
+
+function write(name: string, next: Unsent): void {
+  const edits = next.edits.map((edit) => (edit.isSecret ? { ...edit, text: "" } : edit));
+  const isSaved = save("sessionStorage", name, next === NOTHING_UNSENT ? undefined : { ...next, edits });
+  unsent.set(name, { ...next, isUnsaved: !isSaved });
+  for (const listener of listeners) listener();
+}
+
+export type UpdateUnsent = (change: (current: Unsent) => Unsent) => void;
+
+export function useUnsent(namespace: string): [Unsent, UpdateUnsent] {
+  const name = `edits ${useLogin().me.principal} ${namespace}`;
+  return [useSyncExternalStore(subscribe, () => read(name)), (change) => write(name, change(read(name)))];
+}
+
+/** Puts `added` first. They replace earlier edits of the same keys. */
+export function withEdits(current: Unsent, added: Edit[]): Unsent {
+  const keys = new Set(added.map(({ key }) => key));
+  return { ...current, edits: [...added, ...current.edits.filter(({ key }) => !keys.has(key))] };
+}

@@ -1,0 +1,25 @@
+import "./styles/mantine.css";
+import "./styles/theme.css";
+import "./styles/layout.css";
+import "./styles/diff.css";
+
+import { setNonce } from "get-nonce";
+import { StrictMode } from "react";
+import { createRoot } from "react-dom/client";
+
+import { App } from "./App";
+import { start } from "./auth/session";
+import { cspNonce } from "./theme";
+
+// For the style element with which dialogs lock scrolling.
+setNonce(cspNonce());
+void start();
+
+const root = document.getElementById("root");
+if (root) {
+  createRoot(root).render(
+    <StrictMode>
+      <App />
+    </StrictMode>,
+  );
+}

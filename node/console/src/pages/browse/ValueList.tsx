@@ -1,0 +1,167 @@
+import { useDebouncedValue } from "@mantine/hooks";
+import { KeyIcon, LockIcon } from "@primer/octicons-react";
+import { useWindowVirtualizer } from "@tanstack/react-virtual";
+import { type ReactNode, useDeferredValue, useMemo, useState } from "react";
+import { Link } from "wouter";
+
+import { useKeysBelow, useValues } from "../../api/queries";
+import type { EffectiveValue } from "../../api/types";
+import { Label, NamespaceLink, SearchInput } from "../../components/page";
+import { Empty, ErrorAlert, Pending } from "../../components/states";
+import { Visible } from "../../components/Visible";
+import { count } from "../../text";
+import { setQuery, urls, useQueryParameters } from "../../urls";
+import { summaryOf } from "../../values";
+import { KeyDrawer } from "./KeyDrawer";
+
+const ROW_HEIGHT = 41;
+const MAX_SUMMARY = 200;
+const MAX_BELOW = 20;
+
+/** `parent` is the nearest readable namespace that this one inherits from. */
+export function ValueList({ namespace, parent }: { namespace: string; parent?: string }): ReactNode {
+  const parameters = useQueryParameters();
+  const search = parameters.get("q") ?? "";
+  const needle = useDeferredValue(search.toLowerCase());
+  const query = useValues(namespace);
+  const above = useValues(parent).data;
+  const inherited = useMemo(() => new Map(above?.items.map((value) => [value.key, value])), [above]);
+  const matching = useMemo(() => {
+    const matches = (value: EffectiveValue): boolean =>
+      value.key.toLowerCase().includes(needle) || summaryOf(value).toLowerCase().includes(needle);
+    return (needle ? query.data?.items.filter(matches) : query.data?.items) ?? [];
+  }, [query.data, needle]);
+  if (!query.data) return <Pending query={query} />;
+
+  const { items, complete } = query.data;
+  const overridden = ({ key, origin }: EffectiveValue): EffectiveValue | undefined =>
+    origin === namespace ? inherited.get(key) : undefined;
+  const selected = items.find(({ key }) => key === parameters.get("key"));
+  return (
+    <>
+      <div className="row spread">
+        <SearchInput label="Search keys and values" value={search} onChange={(q) => setQuery({ q })} />
+        <span className="muted" role="status">
+          {needle && `${matching.length.toLocaleString("en")} of `}
+          {count(items.length, "key")}
+          {!complete && " so far…"}
+        </span>
+      </div>
+      <ErrorAlert error={query.error} retry={query.refetch} />
+      <div className="panel">
+        {matching.length > 0 ? (
+          <Rows namespace={namespace} values={matching} search={search} overridden={overridden} />
+        ) : search ? (
+          <Empty title="No key or value here matches" />
+        ) : (
+          <Empty icon={KeyIcon} title="This namespace has no values">
+            Choose a namespace below it, or <Link href={urls.edit(namespace)}>add keys or import a file</Link>.
+          </Empty>
+        )}
+      </div>
+      <KeysBelow namespace={namespace} search={search} />
+      {selected && (
+        <KeyDrawer
+          namespace={namespace}
+          value={selected}
+          overridden={overridden(selected)}
+          onClose={() => setQuery({ key: null })}
+        />
+      )}
+    </>
+  );
+}
+
+interface RowsProps {
+  namespace: string;
+  values: EffectiveValue[];
+  search: string;
+  overridden: (value: EffectiveValue) => EffectiveValue | undefined;
+}
+
+/** Renders only the rows near the screen. */
+function Rows({ namespace, values, search, overridden }: RowsProps): ReactNode {
+  const [body, setBody] = useState<HTMLElement | null>(null);
+  const scrollMargin = body?.offsetTop ?? 0;
+  const rows = useWindowVirtualizer({
+    count: values.length,
+    estimateSize: () => ROW_HEIGHT,
+    overscan: 10,
+    scrollMargin,
+  });
+  return (
+    <div className="values" role="table" aria-label="Effective values" aria-rowcount={values.length + 1}>
+      <div role="row" aria-rowindex={1} className="head">
+        {["Key", "Value", "Origin", "Version"].map((name) => (
+          <span key={name} role="columnheader">
+            {name}
+          </span>
+        ))}
+      </div>
+      <div role="rowgroup" ref={setBody} style={{ height: rows.getTotalSize() }}>
+        {rows.getVirtualItems().map(({ index, start }) => {
+          const value = values[index];
+          if (!value) return null;
+          const hidden = overridden(value);
+          return (
+            <div
+              key={value.key}
+              role="row"
+              aria-rowindex={index + 2}
+              style={{ height: ROW_HEIGHT, top: start - scrollMargin }}
+            >
+              <span role="cell">
+                <Link className="key" href={urls.browse(namespace, { q: search, key: value.key })} data-item>
+                  <Visible text={value.key} />
+                </Link>{" "}
+                {value.deprecated && <Label tone="warning">Deprecated</Label>}
+              </span>
+              <span role="cell" className="mono">
+                {value.sensitive && <LockIcon size={12} aria-label="Secret" />}
+                <Visible text={summaryOf(value).slice(0, MAX_SUMMARY)} />
+              </span>
+              <span role="cell" className="muted small">
+                {value.origin !== namespace ? (
+                  <>
+                    Inherited from <NamespaceLink path={value.origin} />
+                  </>
+                ) : hidden ? (
+                  <>
+                    Overrides <NamespaceLink path={hidden.origin} />
+                  </>
+                ) : (
+                  "Set here"
+                )}
+              </span>
+              <span role="cell" className="muted">
+                {value.version}
+              </span>
+            </div>
+          );
+        })}
+      </div>
+    </div>
+  );
+}
+
+function KeysBelow({ namespace, search }: { namespace: string; search: string }): ReactNode {
+  const [prefix] = useDebouncedValue(search, 300);
+  const keys = useKeysBelow(namespace, prefix).data?.items.filter((each) => each.namespace !== namespace) ?? [];
+  if (keys.length === 0) return null;
+  return (
+    <section className="panel">
+      <h2 className="panel-header">Keys in namespaces below that start with this</h2>
+      <ul className="list">
+        {keys.slice(0, MAX_BELOW).map((each) => (
+          <li key={`${each.namespace} ${each.key}`}>
+            <Link className="key grow" href={urls.browse(each.namespace, { key: each.key })}>
+              <Visible text={each.key} />
+            </Link>
+            <NamespaceLink path={each.namespace} />
+          </li>
+        ))}
+        {keys.length > MAX_BELOW && <li className="muted">There are more. Type more of the name.</li>}
+      </ul>
+    </section>
+  );
+}

@@ -1,0 +1,68 @@
+import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
+import { json } from "@codemirror/lang-json";
+import { bracketMatching, indentOnInput, syntaxHighlighting } from "@codemirror/language";
+import { EditorState } from "@codemirror/state";
+import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
+import { classHighlighter } from "@lezer/highlight";
+import { type ReactNode, useEffect, useEffectEvent, useRef } from "react";
+
+import { hexOf, INVISIBLE } from "../../text";
+import { cspNonce } from "../../theme";
+
+interface Props {
+  label: string;
+  value: string;
+  isJson: boolean;
+  autoFocus: boolean;
+  onChange: (value: string) => void;
+}
+
+const specialCharacters = highlightSpecialChars({
+  specialChars: INVISIBLE,
+  render: (code) =>
+    Object.assign(document.createElement("span"), {
+      className: "invisible",
+      textContent: `U+${hexOf(String.fromCodePoint(code))}`,
+    }),
+});
+
+/** Tab moves the focus on, as in any other field. */
+export function CodeEditor({ label, value, isJson, autoFocus, onChange }: Props): ReactNode {
+  const parent = useRef<HTMLDivElement>(null);
+  const view = useRef<EditorView>(undefined);
+  const current = useEffectEvent(() => ({ value, autoFocus, onChange }));
+
+  useEffect(() => {
+    const editor = new EditorView({
+      parent: parent.current ?? undefined,
+      doc: current().value,
+      extensions: [
+        EditorView.cspNonce.of(cspNonce()),
+        // Otherwise editing a value would turn its CRLF into LF.
+        EditorState.lineSeparator.of("\n"),
+        EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" }),
+        EditorView.lineWrapping,
+        lineNumbers(),
+        history(),
+        keymap.of([...defaultKeymap, ...historyKeymap]),
+        specialCharacters,
+        isJson ? [json(), indentOnInput(), bracketMatching(), syntaxHighlighting(classHighlighter)] : [],
+        EditorView.updateListener.of(({ docChanged, state }) => {
+          if (docChanged) current().onChange(state.doc.toString());
+        }),
+      ],
+    });
+    if (current().autoFocus) editor.focus();
+    view.current = editor;
+    return () => editor.destroy();
+  }, [label, isJson]);
+
+  useEffect(() => {
+    const editor = view.current;
+    if (editor && editor.state.doc.toString() !== value) {
+      editor.dispatch({ changes: { from: 0, to: editor.state.doc.length, insert: value } });
+    }
+  }, [value]);
+
+  return <div className="editor" ref={parent} />;
+}

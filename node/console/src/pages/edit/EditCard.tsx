@@ -1,0 +1,163 @@
+import { ActionIcon, Button, NativeSelect, Textarea } from "@mantine/core";
+import { XIcon } from "@primer/octicons-react";
+import type { ReactNode } from "react";
+
+import type { ConfigSet, EffectiveValue, Violation } from "../../api/types";
+import { Label, NamespaceLink } from "../../components/page";
+import { Notice, Violations } from "../../components/states";
+import { Name, Visible } from "../../components/Visible";
+import { type Edit, type Format, incompleteness } from "../../edits";
+import { contentOf, summaryOf, textOf } from "../../values";
+import { CodeEditor } from "./CodeEditor";
+import { allowedChoices, type Choice, type Hint } from "./hints";
+
+const FORMATS: { value: Format; label: string }[] = [
+  { value: "text", label: "Text" },
+  { value: "json", label: "JSON, number or boolean" },
+  { value: "secretRef", label: "Secret reference" },
+];
+
+interface Props {
+  namespace: string;
+  edit: Edit;
+  live?: EffectiveValue;
+  hint?: Hint;
+  configSet?: ConfigSet;
+  violations: Violation[];
+  autoFocus: boolean;
+  onChange: (change: Partial<Edit>) => void;
+  onDiscard: () => void;
+}
+
+export function EditCard(props: Props): ReactNode {
+  const { namespace, edit, live, hint, configSet, violations, onChange } = props;
+  const { key, format, isDeleted } = edit;
+  const ownVersion = live?.origin === namespace ? live.version : 0;
+  const problem = incompleteness(edit);
+  return (
+    <section className="panel" aria-label={key}>
+      <div className="panel-header">
+        <h3 className="key">
+          <Visible text={key} />
+        </h3>
+        {!live && <Label tone="success">New</Label>}
+        {live && ownVersion === 0 && (
+          <span className="muted small">
+            overrides <NamespaceLink path={live.origin} />
+          </span>
+        )}
+        {edit.isSecret && <Label tone="warning">Secret</Label>}
+        {configSet && <Label tone="info">ConfigSet {configSet.name}</Label>}
+        <span className="push row">
+          {!isDeleted && format !== "binary" && (
+            <NativeSelect
+              size="xs"
+              aria-label={`Type of ${key}`}
+              data={FORMATS}
+              value={format}
+              onChange={(event) => onChange({ format: event.target.value as Format })}
+            />
+          )}
+          {(ownVersion > 0 || isDeleted) && (
+            <Button
+              size="xs"
+              variant="default"
+              className={isDeleted ? undefined : "danger"}
+              onClick={() => onChange({ isDeleted: !isDeleted })}
+            >
+              {isDeleted ? "Keep key" : "Delete key"}
+            </Button>
+          )}
+          <ActionIcon variant="subtle" color="gray" aria-label={`Discard the edit of ${key}`} onClick={props.onDiscard}>
+            <XIcon />
+          </ActionIcon>
+        </span>
+      </div>
+      <div className="stack tight padded">
+        {hint?.description && (
+          <p className="muted">
+            <Visible text={hint.description} />
+          </p>
+        )}
+        {isDeleted ? <p className="muted">The request deletes this key.</p> : <ValueInput {...props} />}
+        <div className="field-errors" role="status">
+          {problem ? <Visible text={problem} /> : violations.length > 0 && <Violations violations={violations} />}
+        </div>
+        {ownVersion !== edit.expectedVersion && (
+          <Notice tone="warning" title="This key changed after you began to edit it">
+            <p>
+              {live && ownVersion > 0 ? (
+                <>
+                  Version {ownVersion} is <Name text={summaryOf(live).slice(0, 200)} />
+                </>
+              ) : (
+                "It was deleted."
+              )}
+            </p>
+            <Button size="xs" variant="default" onClick={() => onChange({ expectedVersion: ownVersion })}>
+              Replace it with my edit
+            </Button>
+          </Notice>
+        )}
+      </div>
+    </section>
+  );
+}
+
+function ValueInput({ edit, hint, violations, autoFocus, onChange }: Props): ReactNode {
+  const { key, format, text } = edit;
+  const label = `Value of ${key}`;
+  if (format === "binary") return <p className="muted">{textOf(contentOf({ type: "binary", value: text }))}</p>;
+  if (edit.isSecret) {
+    // A password field would drop the line breaks of a pasted certificate.
+    return (
+      <Textarea
+        aria-label={label}
+        classNames={{ input: "masked" }}
+        description="A secret is not kept if this page reloads."
+        inputWrapperOrder={["input", "description"]}
+        autoComplete="off"
+        spellCheck={false}
+        autoFocus={autoFocus}
+        value={text}
+        onChange={(event) => onChange({ text: event.target.value })}
+      />
+    );
+  }
+  // A violation names the choices even of a schema that this login cannot read.
+  const named = violations.find(({ pointer, choices }) => choices && pointer.lastIndexOf("/") === 0)?.choices;
+  if (hint?.choices && format !== "secretRef")
+    return <Choices edit={edit} choices={hint.choices} onChange={onChange} />;
+  return (
+    <>
+      <CodeEditor
+        label={label}
+        value={text}
+        isJson={format === "json"}
+        autoFocus={autoFocus}
+        onChange={(value) => onChange({ text: value })}
+      />
+      {named && <Choices edit={edit} choices={allowedChoices(named, format === "json")} onChange={onChange} />}
+    </>
+  );
+}
+
+function Choices({ edit, choices, onChange }: Pick<Props, "edit" | "onChange"> & { choices: Choice[] }): ReactNode {
+  const current = edit.format === "json" ? edit.text : JSON.stringify(edit.text);
+  const options = new Map(choices.map(({ json, label }) => [json, label]));
+  if (!options.has(current)) options.set(current, edit.text || "Choose a value");
+  return (
+    <NativeSelect
+      aria-label={`Allowed values of ${edit.key}`}
+      data={[...options].map(([value, label]) => ({ value, label }))}
+      value={current}
+      onChange={({ target: { value } }) =>
+        onChange(
+          /^".*"$/s.test(value)
+            ? { format: "text", text: JSON.parse(value) as string }
+            : { format: "json", text: value },
+        )
+      }
+    />
+  );
+}

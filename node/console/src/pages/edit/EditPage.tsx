@@ -1,0 +1,303 @@
+import { Button, FileButton, TextInput } from "@mantine/core";
+import { useDebouncedValue, useWindowEvent } from "@mantine/hooks";
+import { PlusIcon, UploadIcon } from "@primer/octicons-react";
+import { type ReactNode, useEffect, useEffectEvent, useMemo, useRef, useState } from "react";
+
+import { ApiError, hasStatus } from "../../api/client";
+import { useAncestors, useConfigSets, useNamespace, useNamespaces, useValues } from "../../api/queries";
+import { useSchemas } from "../../api/schemas";
+import type { ConfigSet, EffectiveValue, KeyChange, Submission } from "../../api/types";
+import { useDryRun } from "../../api/writes";
+import { useLogin } from "../../auth/login";
+import { configSetYaml } from "../../commands";
+import { CodeBlock } from "../../components/CodeBlock";
+import { NamespaceLink, PageHeader, SearchInput, TabLinks } from "../../components/page";
+import { ShowMore } from "../../components/ShowMore";
+import { Empty, Notice, Pending } from "../../components/states";
+import { secretKeys, SubmitForm } from "../../components/SubmitForm";
+import { ChangeList } from "../../diff/ChangeList";
+import { changesOf } from "../../diff/changes";
+import {
+  changeOf,
+  type Edit,
+  editOf,
+  editOfChange,
+  incompleteness,
+  NOTHING_UNSENT,
+  useUnsent,
+  withEdits,
+} from "../../edits";
+import { pointerTokens } from "../../paths";
+import { count, includesIgnoringCase } from "../../text";
+import { setQuery, urls, useQueryParameters } from "../../urls";
+import { EditCard } from "./EditCard";
+import { type Hint, hintsOf } from "./hints";
+import { ImportDialog } from "./ImportDialog";
+
+const TYPING_PAUSE_MS = 300;
+const FIRST_EDITS = 20;
+const MAX_SUGGESTIONS = 50;
+
+export function EditPage({ namespace }: { namespace: string }): ReactNode {
+  const values = useValues(namespace);
+  const namespaces = useNamespaces();
+  const own = useNamespace(namespace);
+  const ancestors = useAncestors(own);
+  const schemas = useSchemas(own ? [own, ...ancestors] : []);
+  const live = useMemo(() => new Map(values.data?.items.map((value) => [value.key, value])), [values.data]);
+  const hints = useMemo(() => hintsOf(schemas.data?.map(({ schema }) => schema) ?? []), [schemas.data]);
+  if (hasStatus(values.error, 400, 404)) {
+    return <Empty title="Namespace not found">It does not exist, or you have no role in it.</Empty>;
+  }
+  if (!values.data?.complete || namespaces.isPending || schemas.isPending) return <Pending query={values} />;
+  return <Editor namespace={namespace} live={live} hints={hints} />;
+}
+
+interface EditorProps {
+  namespace: string;
+  live: Map<string, EffectiveValue>;
+  hints: Map<string, Hint>;
+}
+
+function Editor({ namespace, live, hints }: EditorProps): ReactNode {
+  const { config } = useLogin();
+  const parameters = useQueryParameters();
+  const [{ edits, reason, resubmits, isUnsaved }, update] = useUnsent(namespace);
+  const configSets = useConfigSets(namespace, config.mode === "kubectl");
+  const [focused, setFocused] = useState<string>();
+  const [file, setFile] = useState<File | null>(null);
+  const [search, setSearch] = useState("");
+  const [shown, setShown] = useState(FIRST_EDITS);
+  const isDragging = useFileDrop(setFile);
+
+  const submission = useMemo((): Submission | undefined => {
+    const changes = edits.filter((edit) => !incompleteness(edit)).map(changeOf);
+    return changes.length > 0 ? { namespace, changes, resubmits } : undefined;
+  }, [namespace, edits, resubmits]);
+  const [settled] = useDebouncedValue(submission, TYPING_PAUSE_MS);
+  const dryRun = useDryRun(settled);
+  const preview = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
+  const violations = (submission && dryRun.error instanceof ApiError && dryRun.error.problem.violations) || [];
+
+  const versionOf = (key: string): number => (live.get(key)?.origin === namespace ? (live.get(key)?.version ?? 0) : 0);
+  const isSecret = (key: string): boolean => live.get(key)?.sensitive === true || hints.get(key)?.isSecret === true;
+  const add = (key: string): void => {
+    const hint = hints.get(key);
+    const format = hint?.isSecretRef ? "secretRef" : hint?.isJson ? "json" : "text";
+    const begun = editOf(key, live.get(key), versionOf(key));
+    const edit: Edit = { ...begun, format: live.has(key) ? begun.format : format, isSecret: isSecret(key) };
+    update((current) => withEdits(current, [current.edits.find((each) => each.key === key) ?? edit]));
+    setFocused(key);
+    setSearch("");
+  };
+  const addImported = (changes: KeyChange[]): void => {
+    const added = changes.map((each) => ({ ...editOfChange(each, versionOf(each.key)), isSecret: isSecret(each.key) }));
+    update((current) => withEdits(current, added));
+    setFile(null);
+  };
+  const setEdits = (change: (current: Edit[]) => Edit[]): void =>
+    update((current) => ({ ...current, edits: change(current.edits) }));
+
+  const linkedKey = parameters.get("key");
+  const addLinked = useEffectEvent(add);
+  useEffect(() => {
+    if (!linkedKey) return;
+    addLinked(linkedKey);
+    setQuery({ key: null });
+  }, [linkedKey]);
+
+  // The node also knows the secrets of schemas that this login cannot read.
+  const maskSecrets = useEffectEvent((secrets: Set<string>) => {
+    const isExposed = (edit: Edit): boolean => secrets.has(edit.key) && !edit.isSecret;
+    if (edits.some(isExposed)) setEdits((all) => all.map((it) => (isExposed(it) ? { ...it, isSecret: true } : it)));
+  });
+  useEffect(() => maskSecrets(secretKeys(dryRun.data)), [dryRun.data]);
+
+  const isPreview = parameters.get("tab") === "preview";
+  const matching = edits.filter(({ key }) => includesIgnoringCase(key, search));
+  const unfinished = edits.filter(incompleteness).map(({ key }) => key);
+  return (
+    <div className="stack" data-dragging={isDragging || undefined}>
+      <PageHeader
+        title={`Edit ${namespace}`}
+        actions={
+          edits.length > 0 && (
+            <Button
+              variant="default"
+              className="danger"
+              onClick={() => {
+                if (confirm(`Discard the edits of ${count(edits.length, "key")}?`)) update(() => NOTHING_UNSENT);
+              }}
+            >
+              Discard all
+            </Button>
+          )
+        }
+      >
+        <span>
+          These changes to <NamespaceLink path={namespace} /> become one request, and go live together.
+        </span>
+      </PageHeader>
+      <div className="with-sidebar">
+        <div className="stack">
+          <TabLinks
+            label="Edit"
+            tabs={[
+              { label: "Keys", badge: String(edits.length), href: urls.edit(namespace), isCurrent: !isPreview },
+              { label: "Preview", href: `${urls.edit(namespace)}?tab=preview`, isCurrent: isPreview },
+            ]}
+          />
+          {isUnsaved && <Notice tone="warning">The browser cannot store these edits. Reloading loses them.</Notice>}
+          {configSets.map((set) => (
+            <ConfigSetNotice key={set.name} set={set} edits={edits} />
+          ))}
+          {isPreview ? (
+            submission && preview && !dryRun.error ? (
+              <ChangeList changes={preview} heading={count(preview.length, "changed key")} />
+            ) : (
+              <Empty title="Nothing to preview yet">The diff appears once there is a valid change.</Empty>
+            )
+          ) : (
+            <>
+              <AddKey known={[...new Set([...live.keys(), ...hints.keys()])]} onAdd={add} onFile={setFile} />
+              {edits.length > FIRST_EDITS && <SearchInput label="Filter edits" value={search} onChange={setSearch} />}
+              {(edits.length > FIRST_EDITS ? matching : edits).slice(0, shown).map((edit) => (
+                <EditCard
+                  key={edit.key}
+                  namespace={namespace}
+                  edit={edit}
+                  live={live.get(edit.key)}
+                  hint={hints.get(edit.key)}
+                  configSet={configSets.find(({ keys }) => keys.includes(edit.key))}
+                  violations={violations.filter(({ pointer }) => pointerTokens(pointer)[0] === edit.key)}
+                  autoFocus={focused === edit.key}
+                  onChange={(change) =>
+                    setEdits((all) => all.map((it) => (it.key === edit.key ? { ...it, ...change } : it)))
+                  }
+                  onDiscard={() => setEdits((all) => all.filter(({ key }) => key !== edit.key))}
+                />
+              ))}
+              <ShowMore shown={shown} total={matching.length} noun="key" step={50} onChange={setShown} />
+              {edits.length === 0 && (
+                <div className="drop-zone">
+                  <Empty icon={UploadIcon} title="Add a key, or drop a file here">
+                    dotenv, Java properties, JSON, YAML, TOML and INI files become keys.
+                  </Empty>
+                </div>
+              )}
+            </>
+          )}
+        </div>
+        <aside className="sidebar" aria-label="Submit">
+          <SubmitForm
+            namespace={namespace}
+            submission={unfinished.length === 0 ? submission : undefined}
+            dryRun={dryRun}
+            isBehind={settled !== submission}
+            reason={reason}
+            onReasonChange={(text) => update((current) => ({ ...current, reason: text }))}
+            onSubmitted={() => update(() => NOTHING_UNSENT)}
+          />
+          {unfinished.length > 0 && <p className="muted small">Finish first: {unfinished.slice(0, 5).join(", ")}</p>}
+        </aside>
+      </div>
+      {file && <ImportDialog key={file.name} file={file} onImport={addImported} onClose={() => setFile(null)} />}
+    </div>
+  );
+}
+
+/** Takes a file dropped anywhere in the window. True while one is held over it. */
+function useFileDrop(onFile: (file: File) => void): boolean {
+  const [isDragging, setDragging] = useState(false);
+  useWindowEvent("dragover", (event) => {
+    if (!event.dataTransfer?.types.includes("Files")) return;
+    event.preventDefault();
+    setDragging(true);
+  });
+  useWindowEvent("dragleave", (event) => setDragging(event.relatedTarget !== null && isDragging));
+  const drop = (event: DragEvent): void => {
+    const file = event.dataTransfer?.files[0];
+    setDragging(false);
+    if (!file) return;
+    event.preventDefault();
+    // An editor would also paste the file's text.
+    event.stopPropagation();
+    onFile(file);
+  };
+  const onDrop = useEffectEvent(drop);
+  useEffect(() => {
+    addEventListener("drop", onDrop, true);
+    return () => removeEventListener("drop", onDrop, true);
+  }, []);
+  return isDragging;
+}
+
+interface AddKeyProps {
+  known: string[];
+  onAdd: (key: string) => void;
+  onFile: (file: File | null) => void;
+}
+
+function AddKey({ known, onAdd, onFile }: AddKeyProps): ReactNode {
+  const [name, setName] = useState("");
+  const reset = useRef<() => void>(null);
+  const suggestions = known.filter((key) => includesIgnoringCase(key, name)).slice(0, MAX_SUGGESTIONS);
+  return (
+    <form
+      className="row"
+      onSubmit={(event) => {
+        event.preventDefault();
+        onAdd(name.trim());
+        setName("");
+      }}
+    >
+      <TextInput
+        className="grow"
+        miw={180}
+        aria-label="Key to add or change"
+        placeholder="Key to add or change"
+        autoComplete="off"
+        list="known-keys"
+        value={name}
+        onChange={(event) => setName(event.target.value)}
+      />
+      <datalist id="known-keys">
+        {suggestions.map((key) => (
+          <option key={key} value={key} />
+        ))}
+      </datalist>
+      <Button type="submit" variant="default" leftSection={<PlusIcon />} disabled={name.trim() === ""}>
+        Add key
+      </Button>
+      <FileButton
+        resetRef={reset}
+        onChange={(file) => {
+          onFile(file);
+          reset.current?.();
+        }}
+      >
+        {(props) => (
+          <Button variant="default" leftSection={<UploadIcon />} {...props}>
+            Import a file
+          </Button>
+        )}
+      </FileButton>
+    </form>
+  );
+}
+
+function ConfigSetNotice({ set, edits }: { set: ConfigSet; edits: Edit[] }): ReactNode {
+  const keys = new Set(set.keys);
+  const owned = edits.filter(({ key }) => keys.has(key));
+  if (owned.length === 0) return null;
+  const shareable = owned.filter((edit) => !incompleteness(edit) && (!edit.isSecret || edit.format === "secretRef"));
+  return (
+    <Notice
+      tone="warning"
+      title={`The ConfigSet ${set.kubernetesNamespace}/${set.name} owns ${owned.length} of these keys`}
+    >
+      <p>A request from here makes it drift, and its next edit proposes to undo yours. Change its manifest instead:</p>
+      <CodeBlock text={configSetYaml(set, shareable.map(changeOf))} />
+    </Notice>
+  );
+}

@@ -1,0 +1,150 @@
+import { Button, Modal, NativeSelect, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { type ReactNode, useId, useState } from "react";
+
+import { send } from "../../api/client";
+import type { KeyChange, Schemas } from "../../api/types";
+import { Notice, Pending } from "../../components/states";
+import { Name, Visible } from "../../components/Visible";
+import { count } from "../../text";
+import { formatJson } from "../../values";
+
+interface Option {
+  name: string;
+  value?: string | null;
+  description: string;
+}
+
+interface Parsed {
+  format?: string | null;
+  changes: Schemas["KeyChangeBody"][];
+  messages: { severity: string; line?: number | null; key?: string | null; text: string; options?: Option[] }[];
+}
+
+const FORMATS = [
+  { value: "", label: "Detect from the file" },
+  { value: "dotenv", label: "dotenv" },
+  { value: "properties", label: "Java properties" },
+  { value: "json", label: "JSON" },
+  { value: "yaml", label: "YAML" },
+  { value: "toml", label: "TOML" },
+  { value: "ini", label: "INI" },
+  { value: "consul", label: "Consul export" },
+  { value: "configmap", label: "ConfigMap manifest" },
+  { value: "raw", label: "The whole file as one key" },
+];
+const TONES: Record<string, "danger" | "warning" | undefined> = { error: "danger", warning: "warning" };
+const MAX_NAMED_KEYS = 30;
+
+interface Props {
+  file: File;
+  onImport: (changes: KeyChange[]) => void;
+  onClose: () => void;
+}
+
+/** The node parses the file, and says which option settles whatever is ambiguous. */
+export function ImportDialog({ file, onImport, onClose }: Props): ReactNode {
+  const [options, setOptions] = useState<Record<string, string>>({});
+  const set = (name: string, value: string): void =>
+    setOptions(Object.fromEntries(Object.entries({ ...options, [name]: value }).filter(([, each]) => each !== "")));
+  const query = useQuery({
+    queryKey: ["import", useId(), options],
+    gcTime: 0,
+    staleTime: Infinity,
+    queryFn: async () => {
+      const url = `/api/v1/parse?${new URLSearchParams({ fileName: file.name, ...options })}`;
+      const headers = { "Content-Type": "application/octet-stream" };
+      return (await (await send(new Request(url, { method: "POST", headers, body: file }))).json()) as Parsed;
+    },
+  });
+  const changes = query.data?.changes ?? [];
+  const chosen = Object.entries(options).filter(([name]) => name !== "format" && name !== "flatten");
+
+  return (
+    <Modal opened onClose={onClose} size="lg" title={<Visible text={`Import ${file.name}`} />}>
+      <div className="stack">
+        <div className="row fill">
+          <NativeSelect
+            label="Format"
+            data={FORMATS}
+            value={options.format ?? ""}
+            onChange={(event) => set("format", event.target.value)}
+          />
+          <TextInput
+            label="Flatten nested members with"
+            placeholder="A separator, such as ."
+            value={options.flatten ?? ""}
+            onChange={(event) => set("flatten", event.target.value)}
+          />
+        </div>
+        {chosen.length > 0 && (
+          <div className="row">
+            {chosen.map(([name, value]) => (
+              <Button key={name} size="xs" variant="default" onClick={() => set(name, "")}>
+                Undo {name}={value}
+              </Button>
+            ))}
+          </div>
+        )}
+        {!query.data && <Pending query={query} />}
+        {query.data?.messages.map(({ severity, line, key, text, options: offered = [] }, index) => (
+          <Notice key={index} tone={TONES[severity] ?? "info"}>
+            <p>
+              {line != null && `Line ${line}: `}
+              {key && <Name text={key} />} <Visible text={text} />
+            </p>
+            <div className="row">
+              {offered.map((option) => (
+                <OptionChoice key={option.description} option={option} onChoose={(value) => set(option.name, value)} />
+              ))}
+            </div>
+          </Notice>
+        ))}
+        {changes.length > 0 && (
+          <p className="row">
+            {changes.slice(0, MAX_NAMED_KEYS).map(({ key }) => (
+              <Name key={key} text={key} />
+            ))}
+            {changes.length > MAX_NAMED_KEYS && `and ${changes.length - MAX_NAMED_KEYS} more`}
+          </p>
+        )}
+        <Button
+          className="go"
+          disabled={changes.length === 0}
+          onClick={() =>
+            onImport(
+              changes.map(({ value, ...rest }) => (value === undefined ? rest : { ...rest, json: formatJson(value) })),
+            )
+          }
+        >
+          Add {count(changes.length, "key")} to the edit
+        </Button>
+      </div>
+    </Modal>
+  );
+}
+
+function OptionChoice({ option, onChoose }: { option: Option; onChoose: (value: string) => void }): ReactNode {
+  const [typed, setTyped] = useState("");
+  return (
+    <span className="row">
+      {option.value == null && (
+        <TextInput
+          size="xs"
+          aria-label={option.name}
+          placeholder={option.name}
+          value={typed}
+          onChange={(event) => setTyped(event.target.value)}
+        />
+      )}
+      <Button
+        size="xs"
+        variant="default"
+        disabled={!(option.value ?? typed)}
+        onClick={() => onChoose(option.value ?? typed)}
+      >
+        {option.description}
+      </Button>
+    </span>
+  );
+}

@@ -1,0 +1,61 @@
+import { Button } from "@mantine/core";
+import { useDisclosure } from "@mantine/hooks";
+import { PencilIcon, UndoIcon } from "@primer/octicons-react";
+import type { ReactNode } from "react";
+import { useLocation } from "wouter";
+
+import { useValues } from "../../api/queries";
+import type { PublishRequest } from "../../api/types";
+import { kubectlRevert } from "../../commands";
+import { requestedChanges } from "../../diff/changes";
+import { ProposeDialog } from "../../diff/ProposeDialog";
+import { editOf, useUnsent, withEdits } from "../../edits";
+import { urls } from "../../urls";
+
+/** What can be done about a closed request. */
+export function FollowUp({ request }: { request: PublishRequest }): ReactNode {
+  if (request.governance) return null;
+  return request.state === "Published" ? <Revert request={request} /> : <Resubmit request={request} />;
+}
+
+function Revert({ request }: { request: PublishRequest }): ReactNode {
+  const [isOpen, { open, close }] = useDisclosure();
+  const title = `Revert ${request.object?.name ?? request.id}`;
+  return (
+    <>
+      <Button variant="default" leftSection={<UndoIcon />} onClick={open}>
+        Revert
+      </Button>
+      {isOpen && (
+        <ProposeDialog
+          title={title}
+          submission={{ namespace: request.namespace, reverts: request.id, reason: title }}
+          command={(reason) => kubectlRevert(request, reason)}
+          onClose={close}
+        />
+      )}
+    </>
+  );
+}
+
+function Resubmit({ request }: { request: PublishRequest }): ReactNode {
+  const { id, namespace, reason } = request;
+  const [, update] = useUnsent(namespace);
+  const [, navigate] = useLocation();
+  const values = useValues(namespace).data;
+  const edit = (): void => {
+    const own = values?.items.filter(({ origin }) => origin === namespace);
+    const versions = new Map(own?.map(({ key, version }) => [key, version]));
+    const edits = requestedChanges(request).map((change) => ({
+      ...editOf(change.key, change, versions.get(change.key) ?? 0),
+      isDeleted: !change.type,
+    }));
+    update((current) => ({ ...withEdits(current, edits), reason: current.reason || (reason ?? ""), resubmits: id }));
+    navigate(urls.edit(namespace));
+  };
+  return (
+    <Button variant="default" leftSection={<PencilIcon />} disabled={!values?.complete} onClick={edit}>
+      Edit and resubmit
+    </Button>
+  );
+}

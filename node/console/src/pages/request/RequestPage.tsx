@@ -1,0 +1,158 @@
+import { Button } from "@mantine/core";
+import { HistoryIcon } from "@primer/octicons-react";
+import { type ReactNode, useMemo } from "react";
+import { Link } from "wouter";
+
+import { hasStatus } from "../../api/client";
+import { useRequest } from "../../api/queries";
+import type { PublishRequest } from "../../api/types";
+import { Impact, Warnings } from "../../components/consequences";
+import { Facts, NamespaceLink, PageHeader } from "../../components/page";
+import { Principal } from "../../components/Principal";
+import { isOpen, StateBadge } from "../../components/RequestState";
+import { Empty, ErrorAlert, Notice, Pending } from "../../components/states";
+import { Time } from "../../components/Time";
+import { Name, Visible } from "../../components/Visible";
+import { ChangeList } from "../../diff/ChangeList";
+import { changesOf } from "../../diff/changes";
+import { count, shortDigest } from "../../text";
+import { urls } from "../../urls";
+import { FollowUp } from "./FollowUp";
+import { Reviewers } from "./Reviewers";
+import { ReviewForm } from "./ReviewForm";
+import { Timeline } from "./Timeline";
+import { titleOf } from "./title";
+
+export function RequestPage({ id }: { id: string }): ReactNode {
+  const query = useRequest(id);
+  if (hasStatus(query.error, 400, 404)) {
+    return <Empty title="Request not found">It does not exist, or you have no role in its namespace.</Empty>;
+  }
+  if (!query.data) return <Pending query={query} />;
+  return (
+    <div className="stack">
+      <ErrorAlert error={query.error} retry={query.refetch} />
+      <Request request={query.data} />
+    </div>
+  );
+}
+
+function Request({ request }: { request: PublishRequest }): ReactNode {
+  const { id, namespace, reason, review, governance, object, resubmits, state } = request;
+  const changes = useMemo(() => changesOf(request), [request]);
+  const title = titleOf({ ...request, keys: changes.length });
+  const unchanged = request.changes?.filter((change) => change.unchanged).length ?? 0;
+  const submittedAt = request.steps[0]?.at;
+  const coauthors = request.contributors.filter((name) => name !== request.requestedBy);
+  return (
+    <>
+      <PageHeader
+        title={title}
+        suffix={object?.name ?? id}
+        actions={
+          isOpen(state) ? (
+            <Button className="go single-column" onClick={() => document.getElementById("review")?.scrollIntoView()}>
+              Review
+            </Button>
+          ) : (
+            <FollowUp request={request} />
+          )
+        }
+      >
+        <StateBadge state={state} />
+        <span>
+          <Principal name={request.requestedBy} /> {isOpen(state) ? "wants" : "asked"} to change{" "}
+          {governance ? "the governance of" : `${count(changes.length, "key")} in`} <NamespaceLink path={namespace} />
+          {submittedAt && (
+            <>
+              {" · "}
+              <Time at={submittedAt} />
+            </>
+          )}
+        </span>
+      </PageHeader>
+      <div className="with-sidebar">
+        <div className="stack">
+          {reason && reason.trim() !== title && (
+            <section className="panel" aria-label="Reason">
+              <div className="panel-header">
+                <Principal name={request.requestedBy} avatar /> <span className="muted">gave this reason</span>
+              </div>
+              <p className="padded prose">
+                <Visible text={reason.replaceAll("\r\n", "\n")} />
+              </p>
+            </section>
+          )}
+          <Notices request={request} />
+          <ChangeList
+            changes={changes}
+            heading={governance ? "Governance change" : count(changes.length, "changed key")}
+            actions={({ key }) =>
+              !governance && (
+                <Link className="small quiet" href={urls.history(namespace, key)} aria-label={`History of ${key}`}>
+                  <HistoryIcon /> History
+                </Link>
+              )
+            }
+          />
+          {unchanged > 0 && <p className="muted">{count(unchanged, "other key")} already had the requested value.</p>}
+          <Timeline request={request} />
+        </div>
+        <aside className="sidebar" id="review" aria-label="Review">
+          <ReviewForm request={request} />
+          <Reviewers request={request} />
+          {review?.impact && <Impact namespace={namespace} impact={review.impact} />}
+          <section className="side-section">
+            <h2>Details</h2>
+            <Facts
+              facts={[
+                ["Digest", <code title={request.digest}>{shortDigest(request.digest)}</code>],
+                ["Object", object && `${object.kubernetesNamespace}/${object.name}`],
+                ["Co-authors", coauthors.length > 0 && coauthors.map((name) => <Principal key={name} name={name} />)],
+                ["Resubmits", resubmits && <Link href={urls.request(resubmits)}>{resubmits}</Link>],
+                ["Audit", <Link href={urls.audit({ namespace, request: id })}>Events of this request</Link>],
+              ]}
+            />
+          </section>
+        </aside>
+      </div>
+    </>
+  );
+}
+
+const MAX_NAMED_KEYS = 10;
+
+function Notices({ request }: { request: PublishRequest }): ReactNode {
+  const { key, baseVersion, review, governance, state } = request;
+  const outdated = key && (review?.lastVersion ?? baseVersion) !== baseVersion ? [key] : (review?.outdatedKeys ?? []);
+  const loosening = governance?.settings ?? governance?.cluster;
+  return (
+    <>
+      {isOpen(state) && outdated.length > 0 && (
+        <Notice tone="warning" title="This request is out of date">
+          <p>
+            {outdated.slice(0, MAX_NAMED_KEYS).map((each) => (
+              <span key={each}>
+                <Name text={each} />{" "}
+              </span>
+            ))}
+            {outdated.length > MAX_NAMED_KEYS && `and ${outdated.length - MAX_NAMED_KEYS} more `}
+            changed after it was submitted. Approving it publishes nothing and closes it as superseded.
+          </p>
+        </Notice>
+      )}
+      {loosening && (
+        <Notice tone="warning" title="This loosens governance">
+          <ul>
+            {(loosening.loosened ?? [{ what: loosening.loosens }]).map(({ what }, index) => (
+              <li key={index}>
+                <Visible text={what} />
+              </li>
+            ))}
+          </ul>
+        </Notice>
+      )}
+      <Warnings request={request} />
+    </>
+  );
+}

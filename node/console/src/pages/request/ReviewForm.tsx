@@ -1,0 +1,106 @@
+import { Button, Textarea } from "@mantine/core";
+import { useSessionStorage } from "@mantine/hooks";
+import { CheckIcon } from "@primer/octicons-react";
+import { useMutation } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+
+import { queryClient } from "../../api/queries";
+import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
+import { decide } from "../../api/writes";
+import { useLogin } from "../../auth/login";
+import { curlReview, kubectlReview } from "../../commands";
+import { CodeBlock } from "../../components/CodeBlock";
+import { isOpen } from "../../components/RequestState";
+import { ErrorAlert, Notice } from "../../components/states";
+import { Visible } from "../../components/Visible";
+
+/** The node says which actions it would refuse this login, and why. Nothing is decided here. */
+export function ReviewForm({ request }: { request: PublishRequest }): ReactNode {
+  const { config, me } = useLogin();
+  const [comment, setComment] = useSessionStorage({
+    key: `confman.comment ${me.principal} ${request.id}`,
+    defaultValue: "",
+  });
+  const decision = useMutation({
+    mutationFn: (action: ReviewAction) => decide(request, action, comment),
+    onSuccess: () => setComment(""),
+    onSettled: async () => {
+      void queryClient.invalidateQueries({ queryKey: ["values"] });
+      await queryClient.invalidateQueries({ queryKey: ["workflow"] });
+    },
+  });
+  if (!isOpen(request.state)) return <ErrorAlert error={decision.error} />;
+
+  const refusalOf = (action: ReviewAction): Refusal | undefined => {
+    const refusal = request.review?.refusals?.[action] ?? undefined;
+    // The plugin sends these through the API server.
+    return config.mode === "kubectl" && refusal?.code === "channelClosed" ? undefined : refusal;
+  };
+  const main = request.state === "Approved" ? "publish" : "approve";
+  const refusal = refusalOf(main);
+  const hasApproved = main === "approve" && request.review?.approvalsCounted.includes(me.principal) === true;
+  const waitsForOthers =
+    hasApproved && request.review && request.review.approvalsCounted.length < request.review.approvalsNeeded;
+  const [canReject, canWithdraw] = [!refusalOf("reject"), !refusalOf("withdraw")];
+  const button = (action: ReviewAction, disabled = false): object => ({
+    loading: decision.isPending && decision.variables === action,
+    disabled: disabled || decision.isPending,
+    onClick: () => decision.mutate(action),
+  });
+
+  return (
+    <section className="stack side-section" aria-label="Your review">
+      <h2>Your review</h2>
+      {refusal && <Refused request={request} action={main} refusal={refusal} />}
+      {hasApproved && <Notice tone="success">You have approved this.</Notice>}
+      {(!refusal || canReject || canWithdraw) && (
+        <Textarea
+          id="review-comment"
+          aria-label="Comment"
+          placeholder={canReject ? "Leave a comment (required to reject)" : "Leave a comment"}
+          rows={3}
+          resize="vertical"
+          value={comment}
+          onChange={(event) => setComment(event.target.value)}
+        />
+      )}
+      <ErrorAlert error={decision.error} />
+      <div className="row fill">
+        <Button className="go" leftSection={<CheckIcon />} {...button(main, Boolean(refusal ?? waitsForOthers))}>
+          {main === "publish" ? "Publish" : "Approve"}
+        </Button>
+        {canReject && (
+          <Button variant="default" className="danger" {...button("reject", comment.trim() === "")}>
+            Reject
+          </Button>
+        )}
+        {canWithdraw && (
+          <Button variant="default" {...button("withdraw")}>
+            Withdraw
+          </Button>
+        )}
+      </div>
+    </section>
+  );
+}
+
+function Refused(props: { request: PublishRequest; action: ReviewAction; refusal: Refusal }): ReactNode {
+  const { request, action, refusal } = props;
+  const kubectl = refusal.code === "channelClosed" ? kubectlReview(request, action) : undefined;
+  return (
+    <Notice tone="info" title={`This login cannot ${action}`}>
+      <p>
+        <Visible text={refusal.message} />
+      </p>
+      {kubectl && (
+        <>
+          <CodeBlock text={kubectl} />
+          <p>
+            Or review it in <code>kubectl confman ui</code>.
+          </p>
+        </>
+      )}
+      {refusal.code === "kubernetesLogin" && <CodeBlock text={curlReview(request, action)} />}
+    </Notice>
+  );
+}

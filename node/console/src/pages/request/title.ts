@@ -1,0 +1,24 @@
+import { count } from "../../text";
+
+interface Summary {
+  operation: string;
+  key?: string | null;
+  keys?: number | null;
+  reason?: string | null;
+}
+
+const MAX_TITLE = 100;
+const VERBS: Record<string, string> = { Delete: "Delete", Rollback: "Roll back" };
+
+/** As in "Delete 3 keys". */
+export function subjectOf({ operation, key, keys }: Summary): string {
+  if (operation === "Govern") return "Change governance";
+  return `${VERBS[operation] ?? "Change"} ${key ?? count(keys ?? 0, "key")}`;
+}
+
+/** The first line of the reason, like the subject of a commit. */
+export function titleOf(request: Summary): string {
+  const line = Array.from(request.reason?.trim().split(/\r?\n/)[0] ?? "");
+  if (line.length === 0) return subjectOf(request);
+  return line.slice(0, MAX_TITLE).join("") + (line.length > MAX_TITLE ? "…" : "");
+}

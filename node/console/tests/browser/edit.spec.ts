@@ -1,0 +1,82 @@
+import { execFileSync } from "node:child_process";
+
+import { expect, type Page } from "@playwright/test";
+
+import { addKey, button, expectState, region, test, visit } from "../support/fixtures";
+import { type DevNode, nodeBinary } from "../support/node";
+
+async function submitAndApprove(page: Page, node: DevNode): Promise<void> {
+  await button(page, "Submit for review").click();
+  await expectState(page, "Pending review");
+  await node.decide(page.url().split("/").at(-1) ?? "", "approve");
+}
+
+test("the editor validates while typing, offers choices and loses nothing", async ({ node, open }) => {
+  const properties = {
+    limit: { type: "integer", minimum: 1 },
+    region: { "x-confman-allowed-values": { eu: "Frankfurt", us: "Virginia" } },
+    token: { "x-confman-sensitive": true },
+  };
+  await node.createNamespace("/form", { schema: { inline: JSON.stringify({ properties }) } });
+  await node.publish("/form", { limit: 5, old: true, script: "a\r\nb" });
+  const page = await open("ada", "/edit/form?key=limit");
+
+  const limit = page.getByLabel("Value of limit");
+  await limit.fill("0");
+  await expect(region(page, "limit")).toContainText("less than");
+  await expect(button(page, "Submit for review")).toBeDisabled();
+  await limit.fill("9007199254740993");
+  await expect(page.getByRole("alert")).toContainText("9007199254740993");
+  await limit.fill("7");
+  await addKey(page, "region");
+  await page.getByLabel("Allowed values of region").selectOption("eu: Frankfurt");
+  await (await addKey(page, "script")).press("!");
+  await addKey(page, "old");
+  await button(region(page, "old"), "Delete key").click();
+  await (await addKey(page, "token")).fill("hunter2");
+  expect(await page.evaluate(() => JSON.stringify([sessionStorage, localStorage]))).not.toContain("hunter2");
+
+  await page.reload();
+  await expect(region(page, "token")).toContainText("Enter the new secret");
+  await page.getByLabel("Value of token").fill("hunter3");
+  await node.publish("/form", { limit: 6 });
+  await button(page, "Replace it with my edit").click();
+  await submitAndApprove(page, node);
+  expect(await node.values("/form")).toEqual({ limit: 7, region: "eu", script: "!a\r\nb", token: "hunter3" });
+});
+
+test("a dropped file is imported, promoted and found in the audit log", async ({ node, open }) => {
+  for (const path of ["/app.v1", "/app.v1/staging", "/app.v1/live"]) await node.createNamespace(path);
+  const page = await open("ada", "/edit/app.v1/staging");
+  const dataTransfer = await page.evaluateHandle(() => {
+    const transfer = new DataTransfer();
+    transfer.items.add(new File(["PORT=80\nPORT=8080\nNAME=shop\n"], ".env"));
+    return transfer;
+  });
+  await page.getByText("drop a file here").dispatchEvent("drop", { dataTransfer });
+  await expect(page.getByRole("dialog").getByRole("alert")).toContainText("Line 2");
+  await button(page, /last/i).click();
+  await button(page, "Add 2 keys to the edit").click();
+  await submitAndApprove(page, node);
+  expect(await node.values("/app.v1/staging")).toEqual({ NAME: "shop", PORT: "8080" });
+
+  await visit(page, "/compare?from=/app.v1/staging&to=/app.v1/live");
+  await page.getByLabel("Promote PORT").check();
+  await button(page, "Promote 1 key").click();
+  await submitAndApprove(page, node);
+  expect(await node.values("/app.v1/live")).toEqual({ PORT: "8080" });
+
+  await visit(page, "/browse/app.v1?q=POR");
+  await expect(page.getByRole("link", { name: "PORT" })).toHaveCount(2);
+
+  await visit(page, "/audit?namespace=/app.v1");
+  await page.getByLabel("Action").fill("config.published");
+  await page.getByLabel("Key").fill("PORT");
+  await button(page, "Filter").click();
+  await expect(region(page, "Events").locator("tbody tr")).toHaveCount(2);
+  await button(page, "Verify").click();
+  await expect(page.getByText("The hash chain is intact")).toBeVisible();
+  const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export").click()]);
+  const head = await page.locator(".notice pre").innerText();
+  execFileSync(nodeBinary(), ["audit", "verify", await download.path(), "--head", head]);
+});

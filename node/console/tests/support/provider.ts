@@ -1,0 +1,59 @@
+// An OpenID provider on loopback, over HTTPS. It signs in whatever name is typed.
+import { execFileSync } from "node:child_process";
+import { generateKeyPairSync } from "node:crypto";
+import { once } from "node:events";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+
+import Provider from "oidc-provider";
+
+export const CLIENT_ID = "confman-console";
+const LOGIN_FORM = '<form method="post"><input name="name" aria-label="Name"><button>Log in</button></form>';
+
+export interface RunningProvider {
+  issuer: string;
+  jwks: string;
+  stop: () => void;
+}
+
+export async function startProvider(consoleUrl: string): Promise<RunningProvider> {
+  const options = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -keyout - -out -";
+  const pem = execFileSync("openssl", options.split(" "), { stdio: ["ignore", "pipe", "ignore"] });
+  const server = createServer({ key: pem, cert: pem }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const issuer = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { privateKey, publicKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  const provider = new Provider(issuer, {
+    clients: [
+      { client_id: CLIENT_ID, token_endpoint_auth_method: "none", redirect_uris: [`${consoleUrl}/ui/callback`] },
+    ],
+    pkce: { required: () => true },
+    clientBasedCORS: (_, origin) => origin === consoleUrl,
+    jwks: { keys: [{ ...privateKey.export({ format: "jwk" }), kid: "test" }] },
+    cookies: { keys: ["test"] },
+    ttl: { AccessToken: 600, Grant: 600, IdToken: 600, Interaction: 600, Session: 600 },
+    // Its own login page loads fonts from the internet.
+    features: { devInteractions: { enabled: false } },
+    findAccount: (_, accountId) => ({ accountId, claims: () => ({ sub: accountId }) }),
+  });
+  const callback = provider.callback();
+  server.on("request", (request, response) => {
+    if (!request.url?.startsWith("/interaction/")) void callback(request, response);
+    else if (request.method === "GET") response.setHeader("Content-Type", "text/html").end(LOGIN_FORM);
+    else {
+      void text(request).then(async (body) => {
+        const accountId = new URLSearchParams(body).get("name") ?? "";
+        const grant = new provider.Grant({ accountId, clientId: CLIENT_ID });
+        grant.addOIDCScope("openid");
+        const result = { login: { accountId }, consent: { grantId: await grant.save() } };
+        await provider.interactionFinished(request, response, result);
+      });
+    }
+  });
+  return {
+    issuer,
+    jwks: JSON.stringify({ keys: [{ ...publicKey.export({ format: "jwk" }), kid: "test", alg: "RS256" }] }),
+    stop: () => server.close().closeAllConnections(),
+  };
+}

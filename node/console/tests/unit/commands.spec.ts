@@ -1,0 +1,50 @@
+import { execFileSync } from "node:child_process";
+
+import { expect, test } from "@playwright/test";
+import { parse } from "yaml";
+
+import type { PublishRequest } from "../../src/api/types";
+import { configSetYaml, kubectlReview, kubectlSubmit, shellCommand } from "../../src/commands";
+
+const AWKWARD = ["", "a b", "it's", "$HOME `id` \\", "*", "~", "no", "1.10", 'x"\nEOF\ny', "\u202e\u0085\u{e0041}😀"];
+const OBJECT = { kubernetesNamespace: "config", name: "payments" };
+
+function shell(script: string): string {
+  return execFileSync("sh", ["-c", script], { encoding: "utf8" });
+}
+
+test("a shell reads every word as it was given", () => {
+  expect(shell(shellCommand(["printf", "%s\\0", ...AWKWARD])).split("\0")).toEqual([...AWKWARD, ""]);
+});
+
+test("the review command names the object and the digest", () => {
+  const request = { id: "pr-1", digest: "sha256:ab" } as PublishRequest;
+  const governance = { settings: { claim: OBJECT, settings: {}, loosens: "" } };
+  expect(kubectlReview({ ...request, object: OBJECT }, "approve")).toBe(
+    "kubectl confman approve payments -n config --digest sha256:ab",
+  );
+  expect(kubectlReview({ ...request, governance }, "approve")).toContain("approve namespace/payments -n config");
+  expect(kubectlReview(request, "approve")).toBeUndefined();
+});
+
+test("a manifest reaches kubectl with its text unchanged", () => {
+  const changes = AWKWARD.map((text, index) => ({ key: `k${index}`, text, expectedVersion: index }));
+  const manifest = shell(`kubectl() { cat; }\n${kubectlSubmit(OBJECT, "edit", changes, "$(id)")}`);
+  expect(parse(manifest)).toMatchObject({ spec: { namespaceRef: { name: "payments" }, reason: "$(id)", changes } });
+});
+
+test("ConfigSet YAML keeps types, and JSON that Kubernetes would alter stays text", () => {
+  const yaml = configSetYaml(OBJECT, [
+    { key: "on", text: "no" },
+    { key: "port", json: "80" },
+    { key: "retry", json: '{"max": null}' },
+    { key: "token", secretRef: "env://TOKEN" },
+    { key: "old", operation: "Delete" },
+  ]);
+  expect((parse(yaml, { version: "1.1" }) as { spec: unknown }).spec).toEqual({
+    values: { on: "no", port: 80 },
+    jsonValues: { retry: '{"max": null}' },
+    secretRefs: { token: "env://TOKEN" },
+  });
+  expect(yaml).toContain('Remove "old"');
+});

@@ -1,0 +1,70 @@
+import { expect, test } from "@playwright/test";
+
+import { undoPatch } from "../../src/diff/changes";
+import { alignLines, changedWords, foldRows, type Row } from "../../src/diff/rows";
+import { INVISIBLE } from "../../src/text";
+import { formatJson } from "../../src/values";
+
+test("rows hold both texts whole, and folds hide only unchanged rows", () => {
+  let seed = 1;
+  const random = (below: number): number => (seed = (seed * 48271) % 2147483647) % below;
+  const line = (): string => ["", "a", "b", "c\r", "😀", " a"][random(6)] ?? "";
+  for (let round = 0; round < 200; round++) {
+    const before = Array.from({ length: 1 + random(40) }, line);
+    const after = before.flatMap((each) => (random(10) > 0 ? [each] : Array.from({ length: random(3) }, line)));
+    const rows = alignLines(before.join("\n"), after.join("\n"));
+    const side = (name: "before" | "after"): string => rows.flatMap((row) => row[name]?.text ?? []).join("\n");
+    expect([side("before"), side("after")]).toEqual([before.join("\n"), after.join("\n")]);
+    expect(rows.filter((row) => !row.changed && row.before?.text !== row.after?.text)).toEqual([]);
+
+    const hidden: Row[] = [];
+    const unfolded = foldRows(rows, new Set()).flatMap((item) => {
+      if (!("start" in item)) return [item];
+      hidden.push(...rows.slice(item.start, item.start + item.length));
+      return rows.slice(item.start, item.start + item.length);
+    });
+    expect(unfolded).toEqual(rows);
+    expect(hidden.filter((row) => row.changed)).toEqual([]);
+  }
+});
+
+test("more distinct lines than characters still differ", () => {
+  const text = (from: number): string => Array.from({ length: 40_000 }, (_, index) => from + index).join("\n");
+  expect(alignLines(text(0), text(40_000)).every((row) => row.changed)).toBe(true);
+});
+
+test("a changed number is marked whole", () => {
+  const line = (text: string): Row["before"] => ({ number: 1, text });
+  const words = changedWords({ before: line("max: 100,"), after: line("max: 1000,"), changed: true });
+  expect(words).toEqual({ before: [[5, 8]], after: [[5, 9]] });
+});
+
+test("undoing a patch restores arrays, escaped names, null and __proto__", () => {
+  const before = undoPatch(JSON.parse('{"list":["new",2,4],"a/b":1,"added":true}'), [
+    { op: "remove", path: "/__proto__", before: { admin: true } },
+    { op: "replace", path: "/a~1b", before: null, value: 1 },
+    { op: "add", path: "/added", value: true },
+    { op: "add", path: "/list/0", value: "new" },
+    { op: "remove", path: "/list/1", before: 1 },
+    { op: "replace", path: "/list/2", before: 3, value: 4 },
+  ]);
+  expect(formatJson(before).replace(/\s/g, "")).toBe('{"__proto__":{"admin":true},"a/b":null,"list":[1,2,3]}');
+});
+
+test("invisible characters are found, and ordinary text is not", () => {
+  const hidden = [
+    "\r",
+    "\0",
+    "\u00a0",
+    "\u00ad",
+    "\u200b",
+    "\u202e",
+    "\u2066",
+    "\u2028",
+    "\u3164",
+    "\ufeff",
+    "\u{e0041}",
+  ];
+  expect(hidden.join("x").match(INVISIBLE)).toEqual(hidden);
+  expect("tab\t line\n שלום é 日本 😀".match(INVISIBLE)).toBeNull();
+});
