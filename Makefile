@@ -122,6 +122,10 @@ damage: prepare ## Flip a bit of a volume or cut a file short, again and again, 
 azure-backups: prepare ## Back up to, prune and restore from Azurite, with an account key and with workload identity (needs npm)
 	@$(STEP) "Azure Blob Storage" cargo test --workspace --locked --test node -- --ignored object_storage::long_
 
+.PHONY: readers
+readers: prepare ## Read dotenv and properties output with its real readers (needs npm, pip, dash, a JDK, kubectl and the docker client)
+	@$(STEP) "readers of dotenv and properties" cargo test --locked -p confman-formats --lib -- --include-ignored write::readers::
+
 .PHONY: upgrades
 upgrades: prepare ## Upgrade and roll back under load: from release 0.1.0, and to a stand-in for the next cluster version (builds both)
 	@e2e/scripts/upgrades

@@ -150,22 +150,43 @@ spec:
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                       type: string
+                    dialect:
+                      description: Who reads a dotenv file.
+                      enum:
+                      - sh
+                      - docker
+                      - node
+                      nullable: true
+                      type: string
                     effective:
                       description: 'True: also what the namespace inherits. Own keys only when not given.'
                       nullable: true
                       type: boolean
+                    fileName:
+                      description: 'Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.'
+                      maxLength: 253
+                      minLength: 1
+                      nullable: true
+                      pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
+                      type: string
                     format:
-                      description: '`keys`: a file for each key. `json`, `yaml` and `dotenv`: all of them in `config.json`, `config.yaml` or `config.env`.'
+                      description: '`keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.'
                       enum:
                       - keys
                       - json
                       - yaml
                       - dotenv
+                      - properties
                       type: string
                   required:
                   - configMapName
                   - format
                   type: object
+                  x-kubernetes-validations:
+                  - message: dialect is for format dotenv
+                    rule: '!has(self.dialect) || self.format == ''dotenv'''
+                  - message: format keys has a file for each key, and no fileName
+                    rule: '!has(self.fileName) || self.format != ''keys'''
                 maxItems: 16
                 type: array
                 x-kubernetes-list-map-keys:
@@ -390,6 +411,13 @@ spec:
                     - reviewed
                     nullable: true
                     type: string
+                  warnings:
+                    description: What a warning about a change does.
+                    enum:
+                    - warn
+                    - deny
+                    nullable: true
+                    type: string
                 type: object
             required:
             - clusterRef
@@ -516,22 +544,43 @@ spec:
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                       type: string
+                    dialect:
+                      description: Who reads a dotenv file.
+                      enum:
+                      - sh
+                      - docker
+                      - node
+                      nullable: true
+                      type: string
                     effective:
                       description: 'True: also what the namespace inherits. Own keys only when not given.'
                       nullable: true
                       type: boolean
+                    fileName:
+                      description: 'Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.'
+                      maxLength: 253
+                      minLength: 1
+                      nullable: true
+                      pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
+                      type: string
                     format:
-                      description: '`keys`: a file for each key. `json`, `yaml` and `dotenv`: all of them in `config.json`, `config.yaml` or `config.env`.'
+                      description: '`keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.'
                       enum:
                       - keys
                       - json
                       - yaml
                       - dotenv
+                      - properties
                       type: string
                   required:
                   - configMapName
                   - format
                   type: object
+                  x-kubernetes-validations:
+                  - message: dialect is for format dotenv
+                    rule: '!has(self.dialect) || self.format == ''dotenv'''
+                  - message: format keys has a file for each key, and no fileName
+                    rule: '!has(self.fileName) || self.format != ''keys'''
                 maxItems: 16
                 type: array
               refusedReviews:
@@ -930,6 +979,30 @@ spec:
                 description: Its last known state.
                 nullable: true
                 type: string
+              warnings:
+                description: The warnings of the request for the last edit.
+                items:
+                  description: Something about the change of one key that is probably a mistake.
+                  properties:
+                    code:
+                      description: '`InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.'
+                      maxLength: 64
+                      type: string
+                    key:
+                      description: The key that is changed.
+                      maxLength: 253
+                      type: string
+                    message:
+                      description: What is wrong.
+                      maxLength: 1024
+                      type: string
+                  required:
+                  - code
+                  - key
+                  - message
+                  type: object
+                maxItems: 50
+                type: array
             type: object
         required:
         - spec
@@ -1154,6 +1227,13 @@ spec:
                         enum:
                         - instant
                         - reviewed
+                        nullable: true
+                        type: string
+                      warnings:
+                        description: What a warning about a change does.
+                        enum:
+                        - warn
+                        - deny
                         nullable: true
                         type: string
                     type: object
@@ -3664,6 +3744,30 @@ spec:
                   required:
                   - message
                   - pointer
+                  type: object
+                maxItems: 50
+                type: array
+              warnings:
+                description: 'What looks like a mistake, such as a `.yaml` key that does not parse. Once it is decided: as last seen before that.'
+                items:
+                  description: Something about the change of one key that is probably a mistake.
+                  properties:
+                    code:
+                      description: '`InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.'
+                      maxLength: 64
+                      type: string
+                    key:
+                      description: The key that is changed.
+                      maxLength: 253
+                      type: string
+                    message:
+                      description: What is wrong.
+                      maxLength: 1024
+                      type: string
+                  required:
+                  - code
+                  - key
+                  - message
                   type: object
                 maxItems: 50
                 type: array

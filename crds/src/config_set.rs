@@ -8,7 +8,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::publish_request::{NamespaceRef, RequestedBy};
+use crate::publish_request::{NamespaceRef, RequestedBy, Warning};
 use crate::schema;
 use crate::validation::byte_limit;
 
@@ -111,4 +111,8 @@ pub struct ConfigSetStatus {
     /// The keys whose live value was changed from elsewhere.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drifted_keys: Vec<String>,
+    /// The warnings of the request for the last edit.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 50))]
+    pub warnings: Vec<Warning>,
 }

@@ -42,17 +42,18 @@ pub use operation::{
     NodeLimits, ObjectMetadata, Observability, Placement, RaftSettings, Toleration, TopologySpreadConstraint, Tracing,
     VolumeDeletionPolicy, Volumes, WebhookSettings,
 };
-pub use projection::{Projection, ProjectionFormat};
+pub use projection::{DotenvDialect, Projection, ProjectionFormat};
 pub use publish_request::{
     ConfigSetRef, DraftRef, KeyChange, NamespaceRef, PublishRequest, PublishRequestSpec, PublishRequestStatus,
-    RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Violation,
+    RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Violation, Warning,
 };
 pub use requests::Requests;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
 pub use validation::validate;
 pub use webhook::{Webhook, WebhookEvent, WebhookFormat, WebhookSecretRef};
 pub use workflow::{
-    Channel, HistoryRetention, PublishMode, RollbackMode, Schema, SchemaConfigMapRef, SchemaReference, Workflow,
+    Channel, HistoryRetention, PublishMode, RollbackMode, Schema, SchemaConfigMapRef, SchemaReference, WarningMode,
+    Workflow,
 };
 
 /// Annotation of a `ConfigNamespace`: the stamp on its governance fields, as JSON. Written by admission only.

@@ -8,16 +8,40 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
+#[schemars(extend("x-kubernetes-validations" = [
+    {"rule": "!has(self.dialect) || self.format == 'dotenv'", "message": "dialect is for format dotenv"},
+    {"rule": "!has(self.fileName) || self.format != 'keys'", "message": "format keys has a file for each key, and no fileName"}
+]))]
 pub struct Projection {
     /// Its name. One that somebody else has made is left alone.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub config_map_name: String,
-    /// `keys`: a file for each key. `json`, `yaml` and `dotenv`: all of them in `config.json`, `config.yaml` or `config.env`.
+    /// `keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.
     pub format: ProjectionFormat,
     /// True: also what the namespace inherits. Own keys only when not given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<bool>,
+    /// Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$"))]
+    #[garde(length(chars, min = 1, max = 253))]
+    pub file_name: Option<String>,
+    /// Who reads a `dotenv` file: `sh` (default), `docker` (also kustomize) or `node`; see `docs/reference/formats.md`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dialect: Option<DotenvDialect>,
+}
+
+/// Who reads a dotenv file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum DotenvDialect {
+    /// A POSIX shell.
+    Sh,
+    /// `docker --env-file` and kustomize.
+    Docker,
+    /// Node's dotenv package and `node --env-file`.
+    Node,
 }
 
 /// The form of a projection.
@@ -32,4 +56,6 @@ pub enum ProjectionFormat {
     Yaml,
     /// `config.env`.
     Dotenv,
+    /// `config.properties`.
+    Properties,
 }

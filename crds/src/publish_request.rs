@@ -309,6 +309,10 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
     pub violations: Vec<Violation>,
+    /// What looks like a mistake, such as a `.yaml` key that does not parse. Once it is decided: as last seen before that.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 50))]
+    pub warnings: Vec<Warning>,
     /// Every step with its place in the Raft log, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
@@ -346,6 +350,20 @@ pub struct Violation {
     /// Where, as a JSON pointer whose first part is the key; empty where the namespace as a whole is meant.
     #[schemars(length(max = 1024))]
     pub pointer: String,
+    /// What is wrong.
+    #[schemars(length(max = 1024))]
+    pub message: String,
+}
+
+/// Something about the change of one key that is probably a mistake.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Warning {
+    /// `InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.
+    #[schemars(length(max = 64))]
+    pub code: String,
+    /// The key that is changed.
+    #[schemars(length(max = 253))]
+    pub key: String,
     /// What is wrong.
     #[schemars(length(max = 1024))]
     pub message: String,

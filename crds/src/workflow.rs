@@ -31,6 +31,9 @@ pub struct Workflow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 2000))]
     pub max_keys_per_request: Option<i32>,
+    /// `warn`: submitters and reviewers see warnings. `deny`: a change with a warning is refused. Default: as in the parent, else warn.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warnings: Option<WarningMode>,
 }
 
 fn approval_is_required() -> bool {
@@ -59,6 +62,16 @@ pub enum RollbackMode {
     Instant,
     /// By a request.
     Reviewed,
+}
+
+/// What a warning about a change does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum WarningMode {
+    /// It is shown.
+    Warn,
+    /// The change is refused.
+    Deny,
 }
 
 /// Where people ask and review.

@@ -137,22 +137,43 @@ spec:
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                       type: string
+                    dialect:
+                      description: Who reads a dotenv file.
+                      enum:
+                      - sh
+                      - docker
+                      - node
+                      nullable: true
+                      type: string
                     effective:
                       description: 'True: also what the namespace inherits. Own keys only when not given.'
                       nullable: true
                       type: boolean
+                    fileName:
+                      description: 'Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.'
+                      maxLength: 253
+                      minLength: 1
+                      nullable: true
+                      pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
+                      type: string
                     format:
-                      description: '`keys`: a file for each key. `json`, `yaml` and `dotenv`: all of them in `config.json`, `config.yaml` or `config.env`.'
+                      description: '`keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.'
                       enum:
                       - keys
                       - json
                       - yaml
                       - dotenv
+                      - properties
                       type: string
                   required:
                   - configMapName
                   - format
                   type: object
+                  x-kubernetes-validations:
+                  - message: dialect is for format dotenv
+                    rule: '!has(self.dialect) || self.format == ''dotenv'''
+                  - message: format keys has a file for each key, and no fileName
+                    rule: '!has(self.fileName) || self.format != ''keys'''
                 maxItems: 16
                 type: array
                 x-kubernetes-list-map-keys:
@@ -377,6 +398,13 @@ spec:
                     - reviewed
                     nullable: true
                     type: string
+                  warnings:
+                    description: What a warning about a change does.
+                    enum:
+                    - warn
+                    - deny
+                    nullable: true
+                    type: string
                 type: object
             required:
             - clusterRef
@@ -503,22 +531,43 @@ spec:
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                       type: string
+                    dialect:
+                      description: Who reads a dotenv file.
+                      enum:
+                      - sh
+                      - docker
+                      - node
+                      nullable: true
+                      type: string
                     effective:
                       description: 'True: also what the namespace inherits. Own keys only when not given.'
                       nullable: true
                       type: boolean
+                    fileName:
+                      description: 'Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.'
+                      maxLength: 253
+                      minLength: 1
+                      nullable: true
+                      pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
+                      type: string
                     format:
-                      description: '`keys`: a file for each key. `json`, `yaml` and `dotenv`: all of them in `config.json`, `config.yaml` or `config.env`.'
+                      description: '`keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.'
                       enum:
                       - keys
                       - json
                       - yaml
                       - dotenv
+                      - properties
                       type: string
                   required:
                   - configMapName
                   - format
                   type: object
+                  x-kubernetes-validations:
+                  - message: dialect is for format dotenv
+                    rule: '!has(self.dialect) || self.format == ''dotenv'''
+                  - message: format keys has a file for each key, and no fileName
+                    rule: '!has(self.fileName) || self.format != ''keys'''
                 maxItems: 16
                 type: array
               refusedReviews:

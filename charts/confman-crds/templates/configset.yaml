@@ -242,6 +242,30 @@ spec:
                 description: Its last known state.
                 nullable: true
                 type: string
+              warnings:
+                description: The warnings of the request for the last edit.
+                items:
+                  description: Something about the change of one key that is probably a mistake.
+                  properties:
+                    code:
+                      description: '`InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.'
+                      maxLength: 64
+                      type: string
+                    key:
+                      description: The key that is changed.
+                      maxLength: 253
+                      type: string
+                    message:
+                      description: What is wrong.
+                      maxLength: 1024
+                      type: string
+                  required:
+                  - code
+                  - key
+                  - message
+                  type: object
+                maxItems: 50
+                type: array
             type: object
         required:
         - spec

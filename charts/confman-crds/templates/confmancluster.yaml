@@ -212,6 +212,13 @@ spec:
                         - reviewed
                         nullable: true
                         type: string
+                      warnings:
+                        description: What a warning about a change does.
+                        enum:
+                        - warn
+                        - deny
+                        nullable: true
+                        type: string
                     type: object
                 type: object
               delegations:

@@ -568,6 +568,30 @@ spec:
                   type: object
                 maxItems: 50
                 type: array
+              warnings:
+                description: 'What looks like a mistake, such as a `.yaml` key that does not parse. Once it is decided: as last seen before that.'
+                items:
+                  description: Something about the change of one key that is probably a mistake.
+                  properties:
+                    code:
+                      description: '`InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.'
+                      maxLength: 64
+                      type: string
+                    key:
+                      description: The key that is changed.
+                      maxLength: 253
+                      type: string
+                    message:
+                      description: What is wrong.
+                      maxLength: 1024
+                      type: string
+                  required:
+                  - code
+                  - key
+                  - message
+                  type: object
+                maxItems: 50
+                type: array
             type: object
             x-kubernetes-validations:
             - message: a review cannot be removed

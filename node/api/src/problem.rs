@@ -2,8 +2,11 @@
 
 use confman_core::outcome::Rejection;
 use confman_core::schema::Violation;
+use confman_core::warning::Warning;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use crate::publish_request::WarningSchema;
 
 /// Media type of a problem.
 pub const PROBLEM_JSON: &str = "application/problem+json";
@@ -144,6 +147,7 @@ impl ProblemType {
             Rejection::LooseningNeedsApproval { .. } | Rejection::ApprovalRequired { .. } => Self::ApprovalRequired,
             Rejection::BelowFloor { .. }
             | Rejection::ValidationFailed { .. }
+            | Rejection::WarningsDenied { .. }
             | Rejection::PlainSecretInObject { .. }
             | Rejection::NotSealed { .. } => Self::ValidationFailed,
             Rejection::IdempotencyKeyReused => Self::IdempotencyKeyReused,
@@ -198,6 +202,10 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<Object>)]
     pub violations: Vec<Violation>,
+    /// The warnings that `workflow.warnings: deny` refuses.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<WarningSchema>)]
+    pub warnings: Vec<Warning>,
     /// Seconds after which another try makes sense; also the header `Retry-After`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after: Option<u64>,
@@ -220,6 +228,7 @@ impl Problem {
             field: None,
             limit: None,
             violations: Vec::new(),
+            warnings: Vec::new(),
             retry_after: None,
             rejection: None,
         }
@@ -236,6 +245,9 @@ impl Problem {
         }
         if let Rejection::ValidationFailed { violations } = &rejection {
             problem.violations.clone_from(violations);
+        }
+        if let Rejection::WarningsDenied { warnings } = &rejection {
+            problem.warnings.clone_from(warnings);
         }
         problem.rejection = Some(Box::new(rejection));
         problem

@@ -36,11 +36,19 @@ pub enum ProjectionFormat {
     Yaml,
     /// `config.env`: one variable a key.
     Dotenv,
+    /// `config.env` for `docker --env-file` and kustomize.
+    #[serde(rename = "dotenv-docker")]
+    DotenvDocker,
+    /// `config.env` for Node's dotenv package and `node --env-file`.
+    #[serde(rename = "dotenv-node")]
+    DotenvNode,
+    /// `config.properties`: Java properties.
+    Properties,
 }
 
 impl ProjectionFormat {
     /// Every format.
-    pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
+    pub const ALL: [Self; 7] = *Self::VARIANTS.as_array().expect("one per variant");
 
     /// As on the wire and in objects.
     pub const fn name(self) -> &'static str {
@@ -50,6 +58,16 @@ impl ProjectionFormat {
     /// The format with this name.
     pub fn parse(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|format| format.name() == text)
+    }
+}
+
+/// The label of a namespace that lists the formats it is projected in, separated by commas: with the keys that it inherits
+/// (`effective`), or without. Nodes warn about changes that one of these cannot render.
+pub const fn formats_label(effective: bool) -> &'static str {
+    if effective {
+        "confman.io/effective-projections"
+    } else {
+        "confman.io/projections"
     }
 }
 
@@ -76,6 +94,18 @@ pub struct Projection {
     pub binary_data: BTreeMap<String, String>,
     /// How many keys are left out because they are sensitive or encrypted.
     pub withheld: usize,
+    /// The keys that are left out because the format cannot render them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub omitted: Vec<OmittedKey>,
+}
+
+/// A key that a format cannot render.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OmittedKey {
+    /// The key.
+    pub key: ConfigKey,
+    /// Why, in a sentence that names the key and not its value.
+    pub message: String,
 }
 
 /// Asks which live values of a namespace differ from the expected ones.

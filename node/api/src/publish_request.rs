@@ -10,6 +10,7 @@ use confman_core::publish_request::{
     GovernanceChange, Operation, PublishRequest, RequestState, Step, StepKind, Subject,
 };
 use confman_core::value::{ConfigValue, ValueType};
+use confman_core::warning::Warning;
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -98,6 +99,24 @@ pub struct PublishRequestView {
     /// What reviewers need to know; where one request is read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub review: Option<ReviewView>,
+    /// What looks like a mistake, by the values of now, while the request is open: at most 50.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<WarningSchema>)]
+    pub warnings: Vec<Warning>,
+}
+
+/// Something about the change of one key that is probably a mistake.
+#[derive(ToSchema)]
+#[schema(as = Warning)]
+#[expect(dead_code, reason = "only its schema is used")]
+pub struct WarningSchema {
+    /// `InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`. Later versions may add codes.
+    #[schema(example = "InvalidSyntax")]
+    code: String,
+    /// The key that is changed.
+    key: String,
+    /// What is wrong, for people.
+    message: String,
 }
 
 /// What a reviewer needs to know of a request, by the state, the policy and the roles of now.
@@ -462,6 +481,7 @@ impl PublishRequestView {
             sensitive,
             steps: steps.into_iter().map(StepView::of).collect(),
             review: None,
+            warnings: Vec::new(),
         })
     }
 

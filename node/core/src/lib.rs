@@ -37,4 +37,5 @@ pub mod state;
 pub mod text;
 pub mod value;
 pub mod verdict;
+pub mod warning;
 pub mod webhook;

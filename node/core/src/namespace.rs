@@ -40,6 +40,19 @@ pub struct Workflow {
     /// Most keys that one request may change; none: as many as a request holds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_keys_per_request: Option<u16>,
+    /// What a warning about a change does; none: it is shown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warnings: Option<WarningMode>,
+}
+
+/// What a warning about a change does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum WarningMode {
+    /// It is shown to the submitter and the reviewers.
+    Warn,
+    /// The change is refused.
+    Deny,
 }
 
 /// Who publishes what is approved.
@@ -146,6 +159,7 @@ impl Workflow {
         rollback: None,
         channels: None,
         max_keys_per_request: None,
+        warnings: None,
     };
 
     /// Both rules at once: the stricter of each.
@@ -168,12 +182,22 @@ impl Workflow {
                 .into_iter()
                 .chain(other.max_keys_per_request)
                 .min(),
+            warnings: self.warnings.max(other.warnings),
         }
     }
 
     /// The cluster version that it needs.
     pub const fn cluster_version(self) -> u16 {
-        if self.max_keys_per_request.is_some() { 2 } else { 1 }
+        if self.max_keys_per_request.is_some() || self.warnings.is_some() {
+            2
+        } else {
+            1
+        }
+    }
+
+    /// True if a change with a warning is refused.
+    pub fn denies_warnings(self) -> bool {
+        self.warnings == Some(WarningMode::Deny)
     }
 
     /// True if a publisher may roll back at once.

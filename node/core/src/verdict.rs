@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::schema::{KeyRules, Violation};
+use crate::warning::Warning;
 
 /// The judgement on the change of one key, or on the combined result of a change set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +29,9 @@ pub struct Verdict {
     /// Of a change set, in place of `rules`: the keys that the schemas say something about.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub key_rules: BTreeMap<ConfigKey, KeyRules>,
+    /// The warnings about the change. The leader looks for them only where `workflow.warnings` is `deny`; none elsewhere.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warnings: Option<Vec<Warning>>,
 }
 
 impl Verdict {

@@ -4,6 +4,7 @@ mod decode;
 mod format;
 mod lines;
 mod syntax;
+pub mod write;
 
 pub use decode::{DecodeError, Decoded, decode};
 pub use format::Format;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use confman_core::access::{Action, Role, allows};
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::ConfigNamespace;
+use confman_core::namespace::{ConfigNamespace, inherited};
 
 use super::known::Known;
 
@@ -48,6 +48,14 @@ fn reads(action: Action) -> bool {
 pub fn lineage(namespaces: &Namespaces, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
     let found = path.lineage().filter_map(|place| namespaces.get(place).cloned());
     found.collect()
+}
+
+/// The namespaces whose values are seen in `path`, nearest first.
+pub fn layers(namespaces: &Namespaces, path: &NamespacePath) -> Vec<NamespacePath> {
+    let lineage = path
+        .lineage()
+        .filter_map(|place| namespaces.get(place).map(Arc::as_ref));
+    inherited(lineage).map(|layer| layer.path.clone()).collect()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 mod in_force;
 mod namespaces;
 mod spec;
+mod warnings;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding};
 use confman_core::outcome::Rejection;
+use confman_core::principal::Actor;
 use confman_core::proposal::Command;
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
@@ -25,6 +27,7 @@ use parking_lot::RwLock;
 use self::in_force::Known;
 pub use self::namespaces::Broken;
 use self::spec::refuse_plain;
+pub use self::warnings::{MayRead, layout};
 use crate::secrets::{Place, SecretError, Secrets};
 
 /// Compiled schemas that are kept.
@@ -145,7 +148,8 @@ impl Judge {
     fn prepare_in(&self, view: &SnapshotView<'_>, command: &mut Command) -> Result<(), JudgeError> {
         match command {
             Command::PutEntry(put) => {
-                put.verdict = self.judge(view, &change(&put.namespace, &put.key, Some(&put.value)))?;
+                let change = change(&put.namespace, &put.key, Some(&put.value));
+                put.verdict = self.judge_write(view, change, &put.actor)?;
                 self.protect(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::PutDraft(put) => {
@@ -153,15 +157,16 @@ impl Judge {
                 self.protect(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::DeleteEntry(delete) => {
-                delete.verdict = self.judge(view, &change(&delete.namespace, &delete.key, None))?;
+                delete.verdict = self.judge_write(view, change(&delete.namespace, &delete.key, None), &delete.actor)?;
             }
             Command::RollBackEntry(back) => {
                 let version = view.version(&back.namespace, &back.key, back.to_version)?;
                 let value = version.and_then(|version| version.value);
-                back.verdict = self.judge(view, &change(&back.namespace, &back.key, value.as_ref()))?;
+                back.verdict =
+                    self.judge_write(view, change(&back.namespace, &back.key, value.as_ref()), &back.actor)?;
             }
             Command::OpenRequest(open) => {
-                open.verdict = self.judge_spec(view, &open.namespace, &open.spec)?;
+                open.verdict = self.judge_spec(view, &open.namespace, &open.spec, Some(&open.actor))?;
                 for (key, value) in open.spec.values_mut() {
                     self.protect(&open.namespace, key, value, open.verdict.as_ref())?;
                 }
@@ -170,7 +175,7 @@ impl Judge {
                 let object = &submit.requester.statement;
                 let path = view.claimed_path(&object.kubernetes_namespace, &submit.spec.namespace_ref)?;
                 if let Some(path) = path {
-                    submit.verdict = self.judge_spec(view, &path, &submit.spec)?;
+                    submit.verdict = self.judge_spec(view, &path, &submit.spec, None)?;
                     refuse_plain(&submit.spec, submit.verdict.as_ref())?;
                 }
             }
@@ -221,6 +226,18 @@ impl Judge {
         let change = change(namespace, key, Some(value));
         let verdict = self.state.read(|view| self.judge(view, &change))?;
         Ok(verdict.map(|verdict| verdict.violations).unwrap_or_default())
+    }
+
+    /// The verdict on a direct write, with its warnings where they count.
+    fn judge_write(
+        &self,
+        view: &SnapshotView<'_>,
+        change: Change<'_>,
+        actor: &Actor,
+    ) -> Result<Option<Verdict>, JudgeError> {
+        let mut verdict = self.judge(view, &change)?;
+        self.add_warnings(view, (change.namespace, &[change]), Some(actor), &mut verdict)?;
+        Ok(verdict)
     }
 
     /// The verdict on a change; none where no schema holds.

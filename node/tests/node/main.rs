@@ -52,6 +52,7 @@ mod values;
 mod views;
 mod wait;
 mod waiting;
+mod warnings;
 mod watching;
 mod webhooks;
 mod workflow;

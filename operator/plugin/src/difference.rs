@@ -23,6 +23,7 @@ use crate::request::{
 };
 use crate::table::WAITING;
 use crate::text::plain;
+use crate::warnings;
 
 /// A change as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -195,7 +196,8 @@ pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Differe
         ("Approvals", approvals(&status) + &who_can_approve(&status)),
         ("Digest", status.digest.clone().unwrap_or_default()),
     ]);
-    text + "\n" + &difference.render()
+    // After the diff, which may be long: here they are next to the question.
+    text + "\n" + &difference.render() + &warnings::text(&warnings::of_object(object))
 }
 
 /// One block for each place that changed, with what was there and what is.

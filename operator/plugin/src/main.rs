@@ -28,6 +28,7 @@ mod text;
 mod value;
 mod verdict;
 mod view;
+mod warnings;
 
 use std::process::ExitCode;
 

@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use crate::world::{World, request_spec};
+use crate::world::{World, request_for, request_spec};
 
 /// Polling would take minutes.
 const SOON: Duration = Duration::from_secs(10);
@@ -81,6 +81,32 @@ async fn a_config_map_follows_what_is_published_while_an_edit_of_its_namespace_i
     wait_data(&world, "files", "api-version", "v1").await;
     let other = world.api::<ConfigMap>().get_opt("other").await;
     assert_eq!(other.expect("it can be read"), None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_that_cannot_be_rendered_is_warned_about_and_stops_no_other() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let projections = json!({"projections": [{"configMapName": "shell", "format": "dotenv"},
+        {"configMapName": "docker", "format": "dotenv", "dialect": "docker", "fileName": ".env"},
+        {"configMapName": "java", "format": "properties", "fileName": "application.properties"}]});
+    world.create_payments(projections).await;
+    wait_projected(&world, "Projected").await;
+    world.ask("uid", "ada", request_for("UID")).await;
+    world.wait_state("uid", "PendingReview").await;
+    world.decide("uid", "bob", Decision::Approve).await;
+    world.wait_state("uid", "Published").await;
+    let warnings = world.request("uid").await.status.expect("a status").warnings;
+    let is_told = matches!(&warnings[..], [only] if only.message.contains("the dotenv projection of /"));
+    assert!(is_told, "{warnings:?}");
+    world.publish("later", "v 1").await;
+    wait_data(&world, "shell", "config.env", "api_version='v 1'\n").await;
+    wait_data(&world, "docker", ".env", "UID=v1\napi_version=v 1\n").await;
+    wait_data(&world, "java", "application.properties", "api-version=v 1\n").await;
+    let message = wait_projected(&world, "NotRenderable").await;
+    assert!(
+        message.contains("ConfigMap shell is up to date, but lacks UID"),
+        "{message}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -73,6 +73,28 @@ impl Team {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn warnings_are_shown_from_the_plan_to_the_approval() {
+    const BROKEN: &str = "warning: app.json: the value is not valid JSON: line 1";
+    let team = Team::new().await;
+    let spec = r#"values: {app.json: "[1"}"#;
+    team.write("app", spec);
+    for format in ["", "-o markdown"] {
+        let (said, _) = team.run(&format!("kubectl confman diff -f config {format}"));
+        assert!(said.contains(BROKEN), "{said}");
+    }
+    let status = team.apply("ada", spec, "WaitingForReviews").await;
+    assert_eq!(
+        status.warnings.iter().map(|it| &it.code).collect::<Vec<_>>(),
+        ["InvalidSyntax"]
+    );
+    let review = format!("kubectl confman review {}", status.request.expect("a request"));
+    assert_shows(&team.run(&review), 0, &[BROKEN]);
+    team.publish(&[BROKEN]).await;
+    let submitted = team.run("kubectl confman submit payments/UID 1");
+    assert_shows(&submitted, 0, &["warning: UID: the key UID would be named UID"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn edits_reverts_drift_and_pruning_are_each_one_reviewed_request() {
     const WAITING: &str = "WaitingForReviews";
     let team = Team::new().await;

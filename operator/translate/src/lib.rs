@@ -8,6 +8,7 @@ mod identity;
 pub mod mac;
 mod namespace;
 pub mod pending;
+pub mod projection;
 mod request;
 pub mod text;
 mod webhook;

@@ -7,13 +7,14 @@ use confman_api::digest::Digest;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{Governance, NamespaceSettings};
 use confman_api::namespace::{
-    Channels, HistoryRetention, PublishMode, RoleAssignments, RollbackMode, SchemaBinding, SchemaReference, Workflow,
+    Channels, HistoryRetention, PublishMode, RoleAssignments, RollbackMode, SchemaBinding, SchemaReference,
+    WarningMode, Workflow,
 };
 use confman_api::principal::{KUBERNETES_REALM, Principal};
 use confman_api::value::canonical_json_text;
 use confman_crds::{
     Channel, ConfigNamespaceSpec, DeletionPolicy, HistoryRetention as RetentionSpec, PublishMode as PublishSpec, Roles,
-    RollbackMode as RollbackSpec, Schema, SchemaConfigMapRef, Workflow as WorkflowSpec,
+    RollbackMode as RollbackSpec, Schema, SchemaConfigMapRef, WarningMode as WarningSpec, Workflow as WorkflowSpec,
 };
 
 use super::FieldError;
@@ -23,6 +24,7 @@ pub fn settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldEr
     Ok(NamespaceSettings {
         display_name: spec.display_name.clone(),
         description: spec.description.clone(),
+        labels: super::projection::labels(&spec.projections),
         webhooks: super::webhook::webhooks(spec)?,
         ..NamespaceSettings::governed(governance(spec)?)
     })
@@ -130,6 +132,7 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
         rollback,
         channels,
         max_keys_per_request,
+        warnings,
     } = given;
     let in_range = |number: &u8| (1..=Workflow::MAX_APPROVERS).contains(number);
     let least = u8::try_from(*min_approvers).ok().filter(in_range).ok_or_else(|| {
@@ -153,6 +156,10 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
         rollback: rollback.map(|mode| match mode {
             RollbackSpec::Instant => RollbackMode::Instant,
             RollbackSpec::Reviewed => RollbackMode::Reviewed,
+        }),
+        warnings: warnings.map(|mode| match mode {
+            WarningSpec::Warn => WarningMode::Warn,
+            WarningSpec::Deny => WarningMode::Deny,
         }),
         channels: (!channels.is_empty()).then(|| Channels {
             kubernetes: channels.contains(&Channel::Kubernetes),

@@ -14,8 +14,8 @@ impl CourierClient {
             .await
     }
 
-    /// The published values of a namespace that is projected, linearizable. Refused with status 403 where it is not, 406
-    /// where a value has no place in the format, and 413 where they are too many for a `ConfigMap`.
+    /// The published values of a namespace that is projected, linearizable. Refused with status 403 where it is not, and 413
+    /// where they are too many for a `ConfigMap`. Nodes of version 0.1 answer 406 where the format cannot render a key.
     pub async fn projection(&self, query: &ProjectionQuery) -> Result<Projection, ClientError> {
         let ProjectionQuery {
             namespace,

@@ -379,6 +379,7 @@ fn foreign_problem(status: StatusCode) -> Problem {
         field: None,
         limit: None,
         violations: Vec::new(),
+        warnings: Vec::new(),
         retry_after: None,
         rejection: None,
     }

@@ -85,6 +85,12 @@ pub struct WorkflowSchema {
     rollback: Option<String>,
     /// Where people may ask and review; without it where the namespace is managed from.
     channels: Option<ChannelsSchema>,
+    /// Most keys that one request may change; 1 forbids change sets.
+    #[schema(minimum = 1)]
+    max_keys_per_request: Option<u16>,
+    /// What a warning about a change does: `warn` (default; it is shown) or `deny` (the change is refused).
+    #[schema(example = "deny")]
+    warnings: Option<String>,
 }
 
 /// Where people may ask and review; at least one is open.

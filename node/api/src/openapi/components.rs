@@ -32,7 +32,7 @@ use crate::namespaces::{
 use crate::problem::Problem;
 use crate::publish_request::{
     DecisionBody, ImpactView, NamedRollbackBody, ObjectView, OpenRequestBody, PublishRequestItem, PublishRequestView,
-    RefusalView, RefusalsView, ReviewView, RollbackBody, StepView,
+    RefusalView, RefusalsView, ReviewView, RollbackBody, StepView, WarningSchema,
 };
 use crate::schema::{BrokenRequestView, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::watch::{
@@ -50,6 +50,7 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<PositionView>()
         .schema_from::<PublishRequestView>()
         .schema_from::<StepView>()
+        .schema_from::<WarningSchema>()
         .schema_from::<ObjectView>()
         .schema_from::<OpenRequestBody>()
         .schema_from::<ChangeSetBody>()

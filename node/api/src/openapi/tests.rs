@@ -6,7 +6,7 @@ use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{
     Channels, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
-    SchemaReference, Workflow,
+    SchemaReference, WarningMode, Workflow,
 };
 use confman_core::principal::Principal;
 use serde_json::{Value, json};
@@ -35,7 +35,8 @@ fn settings(schema: SchemaBinding) -> NamespaceSettings {
                     kubernetes: false,
                     http: true,
                 }),
-                max_keys_per_request: None,
+                max_keys_per_request: Some(10),
+                warnings: Some(WarningMode::Deny),
             }),
             schema: Some(schema),
             history_retention: Some(HistoryRetention { versions: 20, days: 90 }),

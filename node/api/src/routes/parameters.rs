@@ -95,7 +95,22 @@ pub(super) const READ_AUDIT: &[Parameter] = &[
 ];
 pub(super) const READ_ONE: &[Parameter] = &[CONSISTENCY, MAX_AGE];
 pub(super) const PAGED: &[Parameter] = &[CONSISTENCY, MAX_AGE, LIMIT, CURSOR];
-pub(super) const READ_VIEW: &[Parameter] = &[CONSISTENCY, MAX_AGE, WAIT, INDEX, LIMIT, CURSOR];
+pub(super) const READ_VIEW: &[Parameter] = &[
+    CONSISTENCY,
+    MAX_AGE,
+    WAIT,
+    INDEX,
+    LIMIT,
+    CURSOR,
+    Parameter {
+        name: "dialect",
+        about: "of text/x-dotenv: sh (default), docker (also for kustomize) or node",
+    },
+    Parameter {
+        name: "partial",
+        about: "of text/x-dotenv: true to leave out the keys that cannot be rendered, each with a comment, instead of 406",
+    },
+];
 pub(super) const VERIFY_AUDIT: &[Parameter] = &[CONSISTENCY, MAX_AGE, CURSOR];
 pub(super) const WRITE_VALUE: &[Parameter] = &[Parameter {
     name: "type",
@@ -203,7 +218,7 @@ pub(super) const PROJECTION: &[Parameter] = &[
     OF_NAMESPACE,
     Parameter {
         name: "format",
-        about: "keys, json, yaml or dotenv",
+        about: "keys, json, yaml, dotenv, dotenv-docker, dotenv-node or properties",
     },
     Parameter {
         name: "effective",

@@ -1,7 +1,7 @@
 //! What the schemas said about a change: apply never evaluates one, it checks that the leader looked at what holds now.
 
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{each, schema_lineage};
+use crate::namespace::{each, effective_workflow, schema_lineage};
 use crate::outcome::Rejection;
 use crate::schema::KeyRules;
 use crate::state::StateView;
@@ -45,7 +45,7 @@ pub(crate) fn rules<V: StateView>(
     Ok(verdict.rules.clone())
 }
 
-/// As [`rules`], and refuses what breaks the schemas.
+/// As [`rules`], and refuses what breaks the schemas or has a warning that the workflow denies.
 pub(crate) fn check<V: StateView>(
     context: &Context<'_, V>,
     judged: &Judged<'_>,
@@ -53,12 +53,27 @@ pub(crate) fn check<V: StateView>(
 ) -> Step<KeyRules, V> {
     let rules = rules(context, judged, verdict)?;
     let violations = verdict.map_or(&[][..], |verdict| verdict.violations.as_slice());
-    if violations.is_empty() {
-        return Ok(rules);
+    if !violations.is_empty() {
+        Err(Rejection::ValidationFailed {
+            violations: violations.to_vec(),
+        })?;
     }
-    Err(Rejection::ValidationFailed {
-        violations: violations.to_vec(),
-    })?
+    check_warnings(judged.lineage, verdict)?;
+    Ok(rules)
+}
+
+fn check_warnings(lineage: &Lineage, verdict: Option<&Verdict>) -> Result<(), Rejection> {
+    if !effective_workflow(each(lineage)).denies_warnings() {
+        return Ok(());
+    }
+    match verdict.and_then(|verdict| verdict.warnings.as_deref()) {
+        // The leader saw an earlier workflow.
+        None => Err(Rejection::VerdictOutdated),
+        Some([]) => Ok(()),
+        Some(warnings) => Err(Rejection::WarningsDenied {
+            warnings: warnings.to_vec(),
+        }),
+    }
 }
 
 /// Refuses the value of a secret that is not protected as its rules ask for.

@@ -8,6 +8,7 @@ use crate::ids::{ClusterId, ConfigKey, NamespacePath, RequestId};
 use crate::principal::Principal;
 use crate::publish_request::RequestState;
 use crate::schema::Violation;
+use crate::warning::Warning;
 
 /// A refusal: the command was understood and the rules say no. Nothing changed.
 ///
@@ -278,6 +279,12 @@ pub enum Rejection {
     ValidationFailed {
         /// What would be broken.
         violations: Vec<Violation>,
+    },
+    /// The change has warnings, and the workflow denies them.
+    #[error("workflow.warnings is deny: {}", Warning::summary(warnings))]
+    WarningsDenied {
+        /// The warnings.
+        warnings: Vec<Warning>,
     },
     /// What the leader looked at has changed since: it judges again.
     #[error("the namespace changed while its schema was evaluated; try again")]

@@ -17,20 +17,21 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{each, inherited};
 use confman_core::state::StateView as _;
+use confman_formats::write::dotenv::{self, Dialect};
+use confman_formats::write::{RenderError, properties};
 use confman_schema::Holding;
 use confman_store::{ReadError, Room, SnapshotView};
 use http::header::VARY;
 use http::{HeaderValue, Response, StatusCode};
 
 use super::config::{represent, yaml};
-use crate::auth::access::{Namespaces, lineage};
+use crate::auth::access::{self, Namespaces, lineage};
 use crate::auth::known::Known;
 use crate::http::App;
-use crate::http::extract::call::{Call, not_found, refuse_parameters, storage_problem};
+use crate::http::extract::call::{Call, bad_parameter, not_found, refuse_parameters, storage_problem};
 use crate::http::extract::cursor;
 use crate::http::extract::named::{Named, Target};
 use crate::http::response::negotiate;
-use crate::http::response::render::{dotenv, properties};
 use crate::http::response::reply;
 use crate::raft::read::Seen;
 
@@ -74,14 +75,12 @@ pub(super) fn revision(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Re
 
 /// The namespaces that are seen through `namespace` at the moment of `view`, nearest first.
 pub(super) fn layers(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Vec<NamespacePath> {
-    let lineage = lineage(view.namespaces(), namespace);
-    let layers = inherited(each(&lineage));
-    layers.map(|layer| layer.path.clone()).collect()
+    access::layers(view.namespaces(), namespace)
 }
 
 /// The value of one key as its namespace sees it.
 async fn value(app: &App, call: &Call, key: &KeyTarget, seen: Seen) -> Result<Response<Body>, Problem> {
-    let of_namespaces = ["limit", "cursor"];
+    let of_namespaces = ["limit", "cursor", "dialect", "partial"];
     refuse_parameters(call, &of_namespaces, "is for namespaces; the path does not name one")?;
     let representation = negotiate::representation(call.headers())?;
     let wanted = key.clone();
@@ -113,6 +112,39 @@ async fn value(app: &App, call: &Call, key: &KeyTarget, seen: Seen) -> Result<Re
     Ok(response)
 }
 
+/// The format that a view is asked for in.
+#[derive(Clone, Copy)]
+struct Form {
+    representation: ViewRepresentation,
+    dialect: Dialect,
+    /// True to leave out what dotenv cannot render, instead of refusing.
+    is_partial: bool,
+}
+
+impl Form {
+    fn of(call: &Call, representation: ViewRepresentation) -> Result<Self, Problem> {
+        if representation != ViewRepresentation::Dotenv {
+            refuse_parameters(call, &["dialect", "partial"], "is for Accept: text/x-dotenv")?;
+        }
+        let dialect = call.parameter("dialect").map(str::parse).transpose();
+        let dialect = dialect.map_err(|_| bad_parameter("dialect", "must be sh, docker or node"))?;
+        Ok(Self {
+            representation,
+            dialect: dialect.unwrap_or_default(),
+            is_partial: call.flag("partial")?,
+        })
+    }
+
+    /// What tells it from the others in an entity tag.
+    fn name(self) -> String {
+        let media_type = self.representation.media_type();
+        if self.representation == ViewRepresentation::Dotenv {
+            return format!("{media_type} {} {}", self.dialect, self.is_partial);
+        }
+        media_type.to_owned()
+    }
+}
+
 /// One page of the view as JSON, or all of it as something else.
 async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> Result<Response<Body>, Problem> {
     let representation = negotiate::view_representation(call.headers())?;
@@ -123,9 +155,10 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
             (limits::VIEW.value, limits::VIEW_BYTES.value)
         }
     };
+    let form = Form::of(call, representation)?;
     let (after, first_page) = place(call)?;
     // Before the values are read: a tag may be older than they are, and then is asked about once more, but never newer.
-    let tag = tag(app, namespace, limit, after.as_ref(), representation)?;
+    let tag = tag(app, namespace, limit, after.as_ref(), form)?;
     // A later page is only worth keeping if it still fits the first, so its cursor is checked first.
     if first_page.is_none() && negotiate::is_known(call.headers(), &tag) {
         return Ok(marked(reply::not_modified(), &tag, seen));
@@ -159,7 +192,7 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
     let body = crate::http::off_thread(move || {
         let opened = versions.into_iter().map(|version| crate::http::open(&secrets, version));
         let versions = opened.collect::<Result<Vec<_>, _>>()?;
-        render(&versions, &deprecating, limit, next_cursor, representation)
+        render(&versions, &deprecating, limit, next_cursor, form)
     });
     let body = body.await??;
     let content_type = HeaderValue::from_static(representation.media_type());
@@ -185,13 +218,13 @@ fn tag(
     namespace: &NamespacePath,
     limit: usize,
     after: Option<&ConfigKey>,
-    representation: ViewRepresentation,
+    form: Form,
 ) -> Result<Digest, Problem> {
     let state = app.reader.state();
     let revision = state.read(|view| revision(view, namespace));
     let revision = revision.map_err(|error| storage_problem(&error))?;
     let cluster = state.cluster().map(|cluster| cluster.cluster_id.to_string());
-    let (form, after) = (representation.media_type(), after.map_or("", ConfigKey::as_str));
+    let (form, after) = (form.name(), after.map_or("", ConfigKey::as_str));
     let text = format!(
         "{} {revision} {namespace} {form} {limit} {after}",
         cluster.unwrap_or_default()
@@ -224,7 +257,7 @@ fn render(
     deprecating: &Holding,
     limit: usize,
     next_cursor: Option<String>,
-    representation: ViewRepresentation,
+    form: Form,
 ) -> Result<Vec<u8>, Problem> {
     let document = || {
         let advice = |version: &Version| deprecating.key_rules(version.key.as_str()).deprecated;
@@ -240,14 +273,28 @@ fn render(
             .iter()
             .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
     };
-    match representation {
+    match form.representation {
         ViewRepresentation::Json => document(),
         ViewRepresentation::Yaml => yaml(&document()?),
-        ViewRepresentation::Dotenv => dotenv::render(values())
-            .map(String::into_bytes)
-            .map_err(|error| error.problem()),
+        ViewRepresentation::Dotenv => {
+            let file = dotenv::render(values(), form.dialect);
+            match file.omitted.first() {
+                Some(error) if !form.is_partial => Err(not_renderable(error)),
+                Some(_) | None => Ok(file.output.into_bytes()),
+            }
+        }
         ViewRepresentation::Properties => Ok(properties::render(values()).into_bytes()),
     }
+}
+
+/// A reader that did not ask for a partial file must not start with a variable missing.
+fn not_renderable(error: &RenderError) -> Problem {
+    Problem::new(
+        ProblemType::NotAcceptable,
+        format!("{error}; add partial=true to get the other keys"),
+    )
+    .field(error.key().to_string())
+    .limit("application/json, application/yaml, text/x-java-properties")
 }
 
 fn too_large_to_be_whole() -> Problem {

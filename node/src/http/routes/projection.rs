@@ -7,7 +7,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
-use confman_api::projection::{FailingWebhook, NamespaceStanding, PendingGovernance, Projection, ProjectionFormat};
+use confman_api::projection::{
+    FailingWebhook, NamespaceStanding, OmittedKey, PendingGovernance, Projection, ProjectionFormat,
+};
 use confman_api::target;
 use confman_core::access::Role;
 use confman_core::entry::Version;
@@ -15,6 +17,7 @@ use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::value::ValueType;
 use confman_core::webhook::TargetState;
+use confman_formats::write::{Entry, Layout, RenderError, dotenv, files, flat, properties};
 use confman_schema::Holding;
 use confman_store::{ReadError, Room, StateReader};
 use http::Response;
@@ -23,9 +26,8 @@ use super::config::yaml;
 use super::effective::layers;
 use crate::http::App;
 use crate::http::extract::call::{Call, bad_parameter, storage_problem};
-use crate::http::response::render::{dotenv, flat};
 use crate::http::response::reply;
-use crate::raft::validate::JudgeError;
+use crate::raft::validate::{JudgeError, layout};
 use crate::tasks::webhooks::status::webhooks_view;
 
 /// The published values of a namespace that is projected.
@@ -181,27 +183,33 @@ fn project(versions: Vec<Version>, schemas: &Holding, format: ProjectionFormat) 
         open.iter()
             .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
     };
-    let (mut data, mut binary_data) = (BTreeMap::new(), BTreeMap::new());
-    match format {
-        ProjectionFormat::Keys => {
-            for (key, value) in values() {
+    let (mut data, mut binary_data, mut omitted) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+    match layout(format) {
+        Some(Layout::Files) => {
+            let rendered = files::render(values());
+            for (name, value) in rendered.output {
                 let files = if value.value_type() == ValueType::Binary {
                     &mut binary_data
                 } else {
                     &mut data
                 };
-                files.insert(key.to_string(), flat(value));
+                files.insert(name, flat(value));
             }
+            omitted = rendered.omitted;
         }
-        ProjectionFormat::Json => drop(data.insert("config.json".to_owned(), object(values()))),
-        ProjectionFormat::Yaml => {
+        Some(Layout::Dotenv(dialect)) => {
+            let rendered = dotenv::render(values(), dialect);
+            data.insert("config.env".to_owned(), rendered.output);
+            omitted = rendered.omitted;
+        }
+        None if format == ProjectionFormat::Properties => {
+            data.insert("config.properties".to_owned(), properties::render(values()));
+        }
+        None if format == ProjectionFormat::Yaml => {
             let text = yaml(object(values()).as_bytes())?;
             data.insert("config.yaml".to_owned(), String::from_utf8_lossy(&text).into_owned());
         }
-        ProjectionFormat::Dotenv => {
-            let text = dotenv::render(values()).map_err(|error| error.problem())?;
-            data.insert("config.env".to_owned(), text);
-        }
+        None => drop(data.insert("config.json".to_owned(), object(values()))),
     }
     let bytes = data.values().map(String::len).sum::<usize>()
         + binary_data
@@ -216,13 +224,21 @@ fn project(versions: Vec<Version>, schemas: &Holding, format: ProjectionFormat) 
         data,
         binary_data,
         withheld: found - open.len(),
+        omitted: omitted.iter().map(omitted_key).collect(),
     })
 }
 
+fn omitted_key(error: &RenderError) -> OmittedKey {
+    OmittedKey {
+        key: error.key().clone(),
+        message: error.to_string(),
+    }
+}
+
 /// One JSON object with a line for each key.
-fn object<'v>(values: impl Iterator<Item = crate::http::response::render::Entry<'v>>) -> String {
+fn object<'v>(values: impl Iterator<Item = Entry<'v>>) -> String {
     let lines: Vec<_> = values
-        .map(|(key, value)| format!("  \"{key}\": {}", value.to_json_text()))
+        .map(|(key, value)| format!("  {}: {}", serde_json::Value::from(key.as_str()), value.to_json_text()))
         .collect();
     if lines.is_empty() {
         return "{}\n".to_owned();
@@ -273,6 +289,40 @@ mod tests {
         assert!(env.data["config.env"].contains("logo=AP8=\n"), "{env:?}");
         let none = projected(Vec::new(), ProjectionFormat::Json).expect("a file");
         assert_eq!(none.data["config.json"], "{}\n");
+    }
+
+    #[test]
+    fn every_format_handles_awkward_keys_and_names_those_it_leaves_out() {
+        let keys = [
+            "Logging:LogLevel",
+            "UID",
+            "a \"b\" \\ #c",
+            "routes[0].id",
+            "größe",
+            "*",
+            "yes",
+            "<<",
+            "1e3",
+        ];
+        let shown = |format| projected(keys.map(|key| version(key, json("1"))).to_vec(), format).expect("files");
+        let omitted = |files: &Projection| files.omitted.iter().map(|it| it.key.to_string()).collect::<Vec<_>>();
+        let expected = BTreeMap::from(keys.map(|key| (key.to_owned(), 1)));
+        let object = serde_json::from_str(&shown(ProjectionFormat::Json).data["config.json"]);
+        assert_eq!(object.ok().as_ref(), Some(&expected));
+        let document = serde_yaml::from_str(&shown(ProjectionFormat::Yaml).data["config.yaml"]);
+        assert_eq!(document.ok().as_ref(), Some(&expected));
+        let properties = &shown(ProjectionFormat::Properties).data["config.properties"];
+        assert!(properties.starts_with("Logging\\:LogLevel=1\n"), "{properties}");
+        let files = shown(ProjectionFormat::Keys);
+        assert_eq!(
+            files.data.keys().collect::<Vec<_>>(),
+            ["1e3", "Logging__LogLevel", "UID", "routes.0.id", "yes"]
+        );
+        assert_eq!(omitted(&files), [keys[2], "größe", "*", "<<"]);
+        let env = shown(ProjectionFormat::Dotenv);
+        assert!(env.data["config.env"].contains("\nroutes_0_id=1\n"), "{env:?}");
+        assert_eq!(omitted(&env), ["UID", "größe", "*"]);
+        assert_eq!(omitted(&shown(ProjectionFormat::DotenvDocker)), ["größe"]);
     }
 
     #[test]

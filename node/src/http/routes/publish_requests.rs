@@ -11,10 +11,14 @@ mod review;
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestView;
+use confman_api::reading::Consistency;
 use confman_api::target;
 use confman_core::access::Action;
+use confman_core::ids::NamespacePath;
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
+use confman_core::warning::Warning;
+use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
 use crate::auth::access::{Namespaces, may};
@@ -22,6 +26,7 @@ use crate::auth::known::Known;
 use crate::http::App;
 use crate::http::extract::call::{Call, Caller, not_found, storage_problem};
 use crate::http::response::reply;
+use crate::raft::validate::Judge;
 
 const PREFIX: &str = "/api/v1/publish-requests/";
 
@@ -65,26 +70,61 @@ pub(super) async fn reviewed(
     found: PublishRequest,
     caller: Option<&Known>,
 ) -> Result<PublishRequestView, Problem> {
-    let caller = caller.cloned();
-    let (request, review) = app
+    let (caller, judge) = (caller.cloned(), app.judge.clone());
+    let (request, review, warnings) = app
         .list(move |view| {
             // What else is shown is of this moment, so the request must be, too.
             let request = view.request(&found.id)?.unwrap_or(found);
             let mut review = review::of(view, &request)?;
+            let warnings = warnings(&judge, view, &request, caller.as_ref())?;
             if let Some(caller) = caller.filter(|_| request.spec().is_some() && !request.state.is_final()) {
                 review.impact = Some(impact::of(view, &request, &caller)?);
             }
-            Ok((request, review))
+            Ok((request, review, warnings))
         })
         .await?;
     Ok(PublishRequestView {
         review: Some(review),
+        warnings,
         ..view_of(request)?
     })
 }
 
+/// The answer to a write that made or changed `request` at log index `index`: with its warnings, if it is still open.
+pub(super) async fn written(
+    app: &App,
+    call: &Call,
+    request: PublishRequest,
+    index: u64,
+) -> Result<PublishRequestView, Problem> {
+    if request.state.is_final() || request.spec().is_none() {
+        return view_of(request);
+    }
+    // The write has happened, so a node that lags answers all the same, from what it has.
+    let _ = app.reader.prepare(Consistency::AtLeast(index)).await;
+    let (caller, judge) = (call.actor()?.clone(), app.judge.clone());
+    let found = app.list(move |view| Ok((warnings(&judge, view, &request, Some(&caller))?, request)));
+    let (warnings, request) = found.await?;
+    Ok(PublishRequestView {
+        warnings,
+        ..view_of(request)?
+    })
+}
+
+/// Without a `caller` they name no namespace below: the operator shows them to whoever may read an object.
+fn warnings(
+    judge: &Judge,
+    view: &SnapshotView<'_>,
+    request: &PublishRequest,
+    caller: Option<&Known>,
+) -> Result<Vec<Warning>, ReadError> {
+    let may_read =
+        |path: &NamespacePath| caller.is_some_and(|caller| may(view.namespaces(), caller, Action::ReadPublished, path));
+    judge.request_warnings(view, request, &may_read)
+}
+
 /// A request as readers see it.
-pub(super) fn view_of(request: PublishRequest) -> Result<PublishRequestView, Problem> {
+fn view_of(request: PublishRequest) -> Result<PublishRequestView, Problem> {
     let damaged = || Problem::new(ProblemType::Internal, "the stored request cannot be shown");
     PublishRequestView::of(request).ok_or_else(damaged)
 }

@@ -10,7 +10,7 @@ use confman_core::proposal::{Command, RollBackEntry};
 use confman_core::publish_request::PublishRequest;
 use http::{Response, StatusCode};
 
-use super::publish_requests::view_of;
+use super::publish_requests::written;
 use super::write::{self, Incoming};
 use crate::http::App;
 use crate::http::extract::body;
@@ -24,7 +24,7 @@ pub async fn roll_back(app: &App, call: &Call, body: Body) -> Result<Response<Bo
     let incoming = write::begin(app, call, body, Action::Rollback, &target.namespace).await?;
     body::expect_json(call.headers())?;
     let asked: RollbackBody = body::parse_request(&incoming.bytes)?;
-    propose(app, incoming, target, asked).await
+    propose(app, call, incoming, target, asked).await
 }
 
 /// The key is in the body.
@@ -38,12 +38,13 @@ pub async fn roll_back_named(app: &App, call: &Call, body: Body) -> Result<Respo
     } = body::peek_request(call, &bytes)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Rollback, &namespace).await?;
     let asked = RollbackBody { to_version, comment };
-    propose(app, incoming, KeyTarget { namespace, key }, asked).await
+    propose(app, call, incoming, KeyTarget { namespace, key }, asked).await
 }
 
 /// 200 with the new version, or 202 with the request that waits for others.
 async fn propose(
     app: &App,
+    call: &Call,
     incoming: Incoming,
     target: KeyTarget,
     asked: RollbackBody,
@@ -58,11 +59,8 @@ async fn propose(
     });
     let accepted = write::propose(app, incoming, command).await?;
     if let Outcome::Request(request) = &accepted.outcome {
-        return write::answer(
-            StatusCode::ACCEPTED,
-            &view_of(PublishRequest::clone(request))?,
-            accepted.index,
-        );
+        let view = written(app, call, PublishRequest::clone(request), accepted.index).await?;
+        return write::answer(StatusCode::ACCEPTED, &view, accepted.index);
     }
     let view = write::written(target, &accepted.outcome)?;
     write::answer(StatusCode::OK, &view, accepted.index)

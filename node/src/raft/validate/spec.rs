@@ -2,7 +2,8 @@
 
 use confman_core::ids::NamespacePath;
 use confman_core::outcome::Rejection;
-use confman_core::proposal::ReviewRequest;
+use confman_core::principal::Actor;
+use confman_core::proposal::{Review, ReviewRequest};
 use confman_core::publish_request::{KeyChange, KeyChangeRef, Operation, RequestSpec};
 use confman_core::schema::KeyRules;
 use confman_core::state::StateView as _;
@@ -11,6 +12,7 @@ use confman_core::verdict::Verdict;
 use confman_schema::NamespaceObject;
 use confman_store::{ReadError, SnapshotView};
 
+use super::warnings::{changes_of, denies_warnings};
 use super::{Change, FEW_KEYS, Judge, JudgeError, change};
 
 impl Judge {
@@ -20,9 +22,10 @@ impl Judge {
         view: &SnapshotView<'_>,
         namespace: &NamespacePath,
         spec: &RequestSpec,
+        actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, JudgeError> {
         let count = spec.keys().count();
-        if self.in_force(view, namespace)?.holding.is_empty() {
+        if self.in_force(view, namespace)?.holding.is_empty() && !denies_warnings(view, namespace) {
             return Ok(None);
         }
         self.check_few(count)?;
@@ -32,7 +35,10 @@ impl Judge {
             .keys()
             .zip(&values)
             .map(|(key, value)| change(namespace, key, value.as_ref()));
-        self.judge_all(view, namespace, &changes.collect::<Vec<_>>())
+        let changes: Vec<_> = changes.collect();
+        let mut verdict = self.judge_all(view, namespace, &changes)?;
+        self.add_warnings(view, (namespace, &changes), actor, &mut verdict)?;
+        Ok(verdict)
     }
 
     /// Adds the verdict on the request to a review that may publish it.
@@ -41,10 +47,13 @@ impl Judge {
             .request(&review.request_id)?
             .filter(|request| request.spec().is_some())
         {
-            let changes = request
-                .changes()
-                .map(|asked| change(&request.namespace, asked.key, asked.value));
-            review.verdict = self.judge_all(view, &request.namespace, &changes.collect::<Vec<_>>())?;
+            let changes = changes_of(&request);
+            let actor = match &review.review {
+                Review::Authenticated(review) => Some(&review.actor),
+                Review::Stamped(_) => None,
+            };
+            review.verdict = self.judge_all(view, &request.namespace, &changes)?;
+            self.add_warnings(view, (&request.namespace, &changes), actor, &mut review.verdict)?;
         }
         Ok(())
     }

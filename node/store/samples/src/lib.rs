@@ -129,6 +129,7 @@ fn settings() -> NamespaceSettings {
                     http: false,
                 }),
                 max_keys_per_request: None,
+                warnings: None,
             }),
         },
     }
@@ -377,6 +378,7 @@ fn verdict() -> Verdict {
         },
         violations: Vec::new(),
         key_rules: std::collections::BTreeMap::new(),
+        warnings: None,
     }
 }
 

@@ -4,7 +4,7 @@ use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{
     Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode,
-    Workflow,
+    WarningMode, Workflow,
 };
 
 use super::document::read_optional;
@@ -19,6 +19,7 @@ use super::{CodecError, Kind, Record};
 
 tags!(PublishMode, "publish mode": Automatic = 1, Manual = 2);
 tags!(RollbackMode, "rollback mode": Instant = 1, Reviewed = 2);
+tags!(WarningMode, "warning mode": Warn = 1, Deny = 2);
 
 impl From<HistoryRetention> for RetentionBody {
     fn from(HistoryRetention { versions, days }: HistoryRetention) -> Self {
@@ -41,6 +42,7 @@ impl From<Workflow> for WorkflowBody {
             rollback,
             channels,
             max_keys_per_request,
+            warnings,
         } = workflow;
         Self {
             require_approval,
@@ -49,6 +51,7 @@ impl From<Workflow> for WorkflowBody {
             rollback: rollback.map(Tagged::tag),
             channels: channels.map(|Channels { kubernetes, http }| ChannelsBody { kubernetes, http }),
             max_keys_per_request: max_keys_per_request.map(u32::from),
+            warnings: warnings.map(Tagged::tag),
         }
     }
 }
@@ -68,6 +71,7 @@ impl TryFrom<WorkflowBody> for Workflow {
                 body.max_keys_per_request.map(u16::try_from).transpose(),
                 "workflow.maxKeysPerRequest",
             )?,
+            warnings: body.warnings.map(WarningMode::from_tag).transpose()?,
         })
     }
 }

@@ -17,6 +17,7 @@ impl From<&Verdict> for VerdictBody {
             rules,
             violations,
             key_rules,
+            warnings,
         } = verdict;
         let holding = namespaces.iter().map(|(namespace, revision)| HoldingBody {
             namespace: namespace.to_string(),
@@ -30,6 +31,7 @@ impl From<&Verdict> for VerdictBody {
             rules: (*rules != KeyRules::default()).then(|| DocumentBody::of(rules)),
             key_rules: (!key_rules.is_empty()).then(|| DocumentBody::of(key_rules)),
             violations: violations.iter().map(DocumentBody::of).collect(),
+            warnings: warnings.as_ref().map(DocumentBody::of),
         }
     }
 }
@@ -46,6 +48,7 @@ impl TryFrom<VerdictBody> for Verdict {
             live_version: (!body.ignores_live_version).then_some(body.live_version),
             rules: read_optional(body.rules.as_ref(), "verdict.rules")?.unwrap_or_default(),
             key_rules: read_optional(body.key_rules.as_ref(), "verdict.keyRules")?.unwrap_or_default(),
+            warnings: read_optional(body.warnings.as_ref(), "verdict.warnings")?,
             violations: violations
                 .map(|violation| violation.read("verdict.violation"))
                 .collect::<Result<_, _>>()?,
@@ -55,6 +58,8 @@ impl TryFrom<VerdictBody> for Verdict {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::warning::Warning;
+
     use super::*;
 
     #[test]
@@ -62,6 +67,19 @@ mod tests {
         for live_version in [None, Some(0), Some(7)] {
             let verdict = Verdict {
                 live_version,
+                ..Verdict::default()
+            };
+            assert_eq!(VerdictBody::from(&verdict).try_into(), Ok(verdict));
+        }
+    }
+
+    #[test]
+    fn no_warnings_differs_from_not_checked() {
+        let key = confman_store_samples::key("app.yaml");
+        let warning = Warning::new(Warning::INVALID_SYNTAX, &key, "line 2".to_owned());
+        for warnings in [None, Some(Vec::new()), Some(vec![warning])] {
+            let verdict = Verdict {
+                warnings,
                 ..Verdict::default()
             };
             assert_eq!(VerdictBody::from(&verdict).try_into(), Ok(verdict));

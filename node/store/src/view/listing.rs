@@ -168,6 +168,19 @@ impl SnapshotView<'_> {
         Ok(rows.len())
     }
 
+    /// The first `limit` keys of `namespace` that have a live value and begin with `prefix`.
+    pub fn live_keys(
+        &self,
+        namespace: &NamespacePath,
+        prefix: &str,
+        limit: usize,
+    ) -> Result<Vec<ConfigKey>, ReadError> {
+        let rows = self
+            .0
+            .keys(Family::State, &keys::live_prefix(namespace, prefix), limit)?;
+        rows.iter().map(|row_key| key_of(namespace, row_key)).collect()
+    }
+
     /// Hands each live version of `range` to `take`, by key, while there is room. Some key if more are left: the `after`
     /// of the next page.
     pub fn live_versions(

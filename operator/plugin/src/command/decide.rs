@@ -22,7 +22,7 @@ use crate::request::{Checked, check, is_final, state};
 use crate::suggested::KUBECTL_CONFMAN;
 use crate::table::STRONG;
 use crate::verdict::{self, Decision, Patience};
-use crate::{candidates, chosen};
+use crate::{candidates, chosen, warnings};
 
 /// Which request, and how sure the caller is.
 #[derive(Clone, Debug, clap::Args)]
@@ -86,7 +86,9 @@ async fn run_request(connection: &Connection, consent: &Consent, decision: Decis
     let name = object.name_any();
     let namespace = connection.config_namespace(&object.spec.namespace_ref.name).await?;
     let digest = agreed(&object, &namespace, consent.digest.as_deref())?;
-    if !consent.yes {
+    if consent.yes {
+        warnings::tell_all(&warnings::of_object(&object));
+    } else {
         let difference = Difference::of(connection, &object).await;
         write(&describe(&object, &namespace.spec.path, &difference, Timestamp::now()))?;
         write(&also_changes(connection, &object, &namespace).await)?;

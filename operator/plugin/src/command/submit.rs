@@ -14,6 +14,7 @@ use crate::output::tell;
 use crate::request::{approvals, is_final, is_refused, is_repeated, who_can_approve};
 use crate::value::Change;
 use crate::verdict::{self, Told, parse_duration};
+use crate::warnings;
 
 /// The cluster takes a request within a moment, or says why not.
 const ACCEPTED_WITHIN: Duration = Duration::from_secs(30);
@@ -68,6 +69,7 @@ pub(crate) async fn run(connection: &Connection, args: &Submit) -> Result<(), Fa
 pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wait: Wait) -> Result<(), Failure> {
     let accepted = Box::pin(open(connection, request)).await?;
     let name = accepted.object.name_any();
+    warnings::tell_all(&warnings::of_object(&accepted.object));
     let told = if wait.wait && !is_final(&accepted.object) {
         tell(&accepted.sentence);
         verdict::wait(connection, &name, wait.timeout, verdict::of_request).await?

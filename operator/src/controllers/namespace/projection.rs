@@ -4,10 +4,8 @@ mod plan;
 
 use confman_api::client::{ClientError, CourierClient};
 use confman_api::problem::ProblemType;
-use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery};
-use confman_crds::{
-    ConfigNamespace, PROJECTION, PROJECTION_DIGEST, PROJECTION_OF, Projection as Spec, ProjectionFormat as Format,
-};
+use confman_api::projection::{OmittedKey, Projection, ProjectionFormat, ProjectionQuery};
+use confman_crds::{ConfigNamespace, PROJECTION, PROJECTION_DIGEST, PROJECTION_OF, Projection as Spec};
 use confman_translate as translate;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
@@ -22,6 +20,8 @@ use crate::runtime::context::{Context, Happened, PROJECTOR, let_in};
 
 /// Type of the condition, and its reason when all is well.
 pub(super) const PROJECTED: &str = "Projected";
+/// Keys that the condition names for one `ConfigMap`; it counts the others.
+const MAX_NAMED: usize = 10;
 
 /// Brings every projection of `object` up to date, and says how that went; nothing where it has none.
 pub(super) async fn project(
@@ -106,11 +106,28 @@ async fn project_all(
             present => present,
         };
         match plan::plan(object, name, &files, present.as_ref()) {
-            Ok(write) => execute(object, write, api, context).await?,
+            Ok(write) => {
+                execute(object, write, api, context).await?;
+                troubles.extend(not_renderable(name, &files.omitted));
+            }
             Err(trouble) => troubles.push(trouble),
         }
     }
     Ok(Some(condition(projections.len(), withheld, &troubles)))
+}
+
+/// Names the keys that the `ConfigMap` `name` lacks, and says why of the first ones.
+fn not_renderable(name: &str, omitted: &[OmittedKey]) -> Option<Trouble> {
+    let named = omitted
+        .iter()
+        .take(MAX_NAMED)
+        .map(|it| format!("{} ({})", it.key, it.message));
+    let named = Some(named.collect::<Vec<_>>().join(", ")).filter(|named| !named.is_empty())?;
+    let message = match omitted.len().saturating_sub(MAX_NAMED) {
+        0 => format!("ConfigMap {name} is up to date, but lacks {named}"),
+        more => format!("ConfigMap {name} is up to date, but lacks {named} and {more} more"),
+    };
+    Some(("NotRenderable", message))
 }
 
 fn condition(count: usize, withheld: usize, troubles: &[Trouble]) -> Wanted {
@@ -137,16 +154,20 @@ async fn files(
     };
     let query = ProjectionQuery {
         namespace,
-        format: match projection.format {
-            Format::Keys => ProjectionFormat::Keys,
-            Format::Json => ProjectionFormat::Json,
-            Format::Yaml => ProjectionFormat::Yaml,
-            Format::Dotenv => ProjectionFormat::Dotenv,
-        },
+        format: translate::projection::format(projection),
         effective: projection.effective.unwrap_or(false),
     };
     match courier.projection(&query).await {
-        Ok(files) => Ok(Ok(files)),
+        Ok(mut files) => {
+            if let Some(name) = projection
+                .file_name
+                .as_ref()
+                .filter(|_| query.format != ProjectionFormat::Keys)
+            {
+                files.data = files.data.into_values().map(|text| (name.clone(), text)).collect();
+            }
+            Ok(Ok(files))
+        }
         Err(error) => refusal(&projection.config_map_name, error).map(Err),
     }
 }

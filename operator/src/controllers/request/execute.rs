@@ -103,9 +103,12 @@ async fn send(
     }
 }
 
-/// The verdict of a node's answer; its schema violations go into `done`.
+/// The verdict of a node's answer; its schema violations and denied warnings go into `done`.
 fn judge<T>(answer: Result<T, ClientError>, doing: &'static str, done: &mut Done) -> Result<Verdict<()>, Error> {
     done.violations.extend(violations(&answer));
+    if let Err(ClientError::Refused(Rejection::WarningsDenied { warnings }, _)) = &answer {
+        done.warnings.clone_from(warnings);
+    }
     Ok(verdict(answer, doing)?.map(drop))
 }
 

@@ -2,6 +2,7 @@
 
 use confman_api::ids::RequestId;
 use confman_api::internal::{PublishRequestView, ReviewRequest, SubmitRequest, WithdrawRequest};
+use confman_api::warning::Warning;
 use confman_crds::{PublishRequest, RefusedReview, Review, Violation};
 
 use crate::node_client::answers::Holding;
@@ -71,4 +72,6 @@ pub(crate) struct Done {
     pub refused_reviews: Vec<RefusedReview>,
     /// What the schema does not allow, where something was refused for that.
     pub violations: Vec<Violation>,
+    /// The warnings that the workflow denies, where something was refused for them.
+    pub warnings: Vec<Warning>,
 }

@@ -2,6 +2,7 @@
 
 use confman_api::internal::{Operation, PublishRequestView, RequestState, StepKind};
 use confman_api::publish_request::StepView;
+use confman_api::warning::Warning;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Violation};
 use confman_translate::changes;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -51,6 +52,7 @@ pub(super) fn status(observed: &Observed, plan: &Plan, done: &Done, now: &Time) 
     if done.request.is_none() {
         // Somebody else wrote these, or an operator about another object: no cluster says so.
         clear(&mut next);
+        next.warnings = warnings(&done.warnings);
     }
     next.violations = violations(&old, done);
     let generation = observed.object.meta().generation;
@@ -103,6 +105,18 @@ fn violations(old: &PublishRequestStatus, done: &Done) -> Vec<Violation> {
     all.iter().take(MAX_VIOLATIONS).cloned().collect()
 }
 
+fn warnings(found: &[Warning]) -> Vec<confman_crds::Warning> {
+    let shown = found
+        .iter()
+        .take(Warning::MAX_LISTED)
+        .map(|warning| confman_crds::Warning {
+            code: warning.code.clone(),
+            key: warning.key.to_string(),
+            message: warning.message.clone(),
+        });
+    shown.collect()
+}
+
 fn mirror(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let (counted, required) = approvals(request);
@@ -118,6 +132,10 @@ fn mirror(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     // It is always the same one; but what it was made against may be retained no longer.
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
         status.diff = Some(changes::text(diff, &request.id));
+    }
+    // The cluster has none for a decided request; the last ones show what the reviewers saw.
+    if !request.state.is_final() {
+        status.warnings = warnings(&request.warnings);
     }
     let eligible = review.into_iter().flat_map(|review| &review.eligible_approvers);
     status.eligible_approvers = eligible.take(MAX_APPROVERS).map(ToString::to_string).collect();

@@ -12,7 +12,7 @@ use crate::ids::NamespacePath;
 use crate::loosening::Loosening;
 use crate::namespace::{
     Channels, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, PublishMode, RoleAssignments,
-    RollbackMode, SchemaBinding, SchemaReference, Workflow, each, effective_channels, effective_retention,
+    RollbackMode, SchemaBinding, SchemaReference, WarningMode, Workflow, each, effective_channels, effective_retention,
     effective_workflow, governance_digest, may,
 };
 use crate::outcome::Rejection;
@@ -207,6 +207,9 @@ fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Re
         if floor.rollback == Some(RollbackMode::Reviewed) && own.rollback == Some(RollbackMode::Instant) {
             return Err(below_floor("workflow.rollback", "reviewed", &ancestor.path));
         }
+        if floor.denies_warnings() && own.warnings == Some(WarningMode::Warn) {
+            return Err(below_floor("workflow.warnings", "deny", &ancestor.path));
+        }
         if let Some(most) = floor
             .max_keys_per_request
             .filter(|most| own.max_keys_per_request > Some(*most))
@@ -317,6 +320,7 @@ fn looser_workflow(was: Workflow, becomes: Workflow) -> impl Iterator<Item = Str
         is_automatic.then(|| "workflow.publish becomes automatic".to_owned()),
         is_instant.then(|| "workflow.rollback becomes instant".to_owned()),
         is_unsaid.then(|| "workflow.rollback may be instant below".to_owned()),
+        (was.denies_warnings() && !becomes.denies_warnings()).then(|| "workflow.warnings becomes warn".to_owned()),
     ];
     looser.into_iter().flatten()
 }

@@ -17,6 +17,7 @@ use confman_core::publish_request::{Operation, RequestSpec};
 use confman_core::schema::{KeyRules, Violation};
 use confman_core::state::StateView as _;
 use confman_core::verdict::Verdict;
+use confman_core::warning::Warning;
 use confman_core::webhook::WebhookTarget;
 use confman_testing::builders::{caller, key, path, request_id, seconds, spec, value, webhook_target};
 use confman_testing::calls::asking;
@@ -235,7 +236,7 @@ impl Step<'_> {
 
     /// `judged` is a verdict on what holds now, with `content` also on all of the namespace; `violations=2` of them
     /// found; `encrypted` and `sensitive` are what the schema calls the key; `outdated` looked too early, and
-    /// `outdated=live` or `outdated=content` at another version or other content.
+    /// `outdated=live` or `outdated=content` at another version or other content. `warned=1`: it has so many warnings.
     pub(super) fn verdict(&self, world: &World, namespace: &NamespacePath, key: &ConfigKey) -> Option<Verdict> {
         if !self.has("judged") {
             return None;
@@ -257,6 +258,7 @@ impl Step<'_> {
             message: format!("violation {number}"),
             choices: BTreeMap::new(),
         };
+        let warning = |number: u64| Warning::new(Warning::TYPE_CHANGED, key, format!("warning {number}"));
         Some(Verdict {
             namespaces,
             content_revision: self
@@ -270,6 +272,7 @@ impl Step<'_> {
             },
             violations: (0..self.number("violations").unwrap_or(0)).map(violation).collect(),
             key_rules: std::collections::BTreeMap::new(),
+            warnings: self.number("warned").map(|count| (0..count).map(warning).collect()),
         })
     }
 }

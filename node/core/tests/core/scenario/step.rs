@@ -10,7 +10,7 @@ use confman_core::identity::Identity;
 use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::namespace::{
     Channels, Claim, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
-    SchemaReference, Workflow, governance_digest,
+    SchemaReference, WarningMode, Workflow, governance_digest,
 };
 use confman_core::principal::Principal;
 use confman_core::proposal::{
@@ -109,6 +109,10 @@ impl<'a> Step<'a> {
             rollback,
             channels,
             max_keys_per_request: self.option("keys").map(|most| most.parse().expect("a number")),
+            warnings: self.option("warnings").map(|mode| match mode {
+                "deny" => WarningMode::Deny,
+                _ => WarningMode::Warn,
+            }),
         };
         (min_approvers.is_some() || own != Workflow::REVIEWED).then_some(own)
     }

@@ -13,7 +13,7 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use http::{Response, StatusCode};
 
 use super::super::write;
-use super::{PREFIX, view_of};
+use super::{PREFIX, written};
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::call::{Call, not_found, storage_problem};
@@ -70,7 +70,8 @@ pub async fn decide(app: &App, call: &Call, body: Body) -> Result<Response<Body>
     if request.state == RequestState::Superseded {
         return Err(superseded(&request));
     }
-    write::answer(StatusCode::OK, &view_of(*request)?, accepted.index)
+    let view = written(app, call, *request, accepted.index).await?;
+    write::answer(StatusCode::OK, &view, accepted.index)
 }
 
 /// Nobody compared the request with what is there now: it ends, and is asked for again on top of that.

@@ -19,7 +19,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::super::write;
-use super::{PREFIX, restore, reviewed, view_of};
+use super::{PREFIX, restore, reviewed, written};
 use crate::http::extract::body;
 use crate::http::extract::call::{Call, storage_problem};
 use crate::http::response::reply;
@@ -62,7 +62,8 @@ pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
         return Err(reply::unexpected(&accepted.outcome));
     };
     let location = HeaderValue::try_from(format!("{PREFIX}{}", request.id));
-    let mut response = write::answer(StatusCode::CREATED, &view_of(*request)?, accepted.index)?;
+    let view = written(app, call, *request, accepted.index).await?;
+    let mut response = write::answer(StatusCode::CREATED, &view, accepted.index)?;
     if let Ok(location) = location {
         response.headers_mut().insert(LOCATION, location);
     }

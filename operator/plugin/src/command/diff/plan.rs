@@ -10,6 +10,7 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::{Operation, RequestSpec, RequestState};
 use confman_api::publish_request::{ImpactView, KeyChange, PublishRequestView};
 use confman_api::value::ValueType;
+use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest, PublishRequestSpec};
 use confman_translate::config_set::{self, Written};
 use confman_translate::{self as translate, changes};
@@ -38,6 +39,8 @@ pub(super) struct Planned {
     pub(super) impact: Option<ImpactView>,
     /// Why it would be refused.
     pub(super) errors: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) warnings: Vec<Warning>,
     pub(super) notes: Vec<String>,
 }
 
@@ -234,6 +237,7 @@ fn describe(request: PublishRequestView, spec: &RequestSpec, planned: &mut Plann
             .notes
             .push("A value changes in more places than are shown.".to_owned());
     }
+    planned.warnings = request.warnings;
     planned.approvals_needed = Some(request.required_approvals);
     planned.impact = request.review.and_then(|review| review.impact);
 }
@@ -243,8 +247,15 @@ fn refusal(error: &ClientError) -> Option<Vec<String>> {
     let problem = error
         .problem()
         .filter(|problem| [400, 409, 412, 413, 422].contains(&problem.status))?;
-    let violations = problem.violations.iter();
-    let violations: Vec<_> = violations.map(|it| format!("{}: {}", it.pointer, it.message)).collect();
+    let violations = problem
+        .violations
+        .iter()
+        .map(|it| format!("{}: {}", it.pointer, it.message));
+    let denied = problem
+        .warnings
+        .iter()
+        .map(|it| format!("{}: {} (workflow.warnings is deny)", it.key, it.message));
+    let violations: Vec<_> = violations.chain(denied).collect();
     Some(if violations.is_empty() {
         vec![problem.detail.clone()]
     } else {

@@ -5,6 +5,7 @@ use crate::difference::impact_text;
 use crate::request::diff_lines;
 use crate::table::{BAD, STRONG};
 use crate::text::plain;
+use crate::warnings;
 
 /// Characters of all code blocks together: a comment on GitHub holds 65536.
 const MAX_MARKDOWN_CHARS: usize = 50_000;
@@ -44,6 +45,7 @@ pub(super) fn text(all: &[Planned]) -> String {
                 .map(|error| format!("{BAD}  {}{BAD:#}\n", plain(error))),
         );
         parts.push(diff_lines(&planned.diff));
+        parts.push(warnings::text(&warnings::of_answer(&planned.warnings)));
         parts.extend(planned.also_changes().map(|names| format!("Also changes: {names}\n")));
         parts.extend(planned.notes.iter().map(|note| format!("{note}\n")));
         parts.concat()
@@ -56,6 +58,8 @@ pub(super) fn markdown(all: &[Planned]) -> String {
     for planned in all {
         parts.push(format!("### `{}`: {}\n", planned.title(), planned.verdict()));
         parts.extend(fenced("text", &planned.errors.join("\n"), &mut room));
+        let warnings = warnings::of_answer(&planned.warnings);
+        parts.extend(fenced("text", &warnings.join("\n"), &mut room));
         parts.extend(fenced("diff", &planned.diff, &mut room));
         parts.extend(planned.also_changes().map(|names| format!("Also changes: `{names}`\n")));
         parts.extend(planned.notes.iter().map(|note| format!("{note}\n")));

@@ -166,7 +166,7 @@ mod tests {
             index,
             data: [("colour".to_owned(), value.to_owned())].into(),
             binary_data: [("logo".to_owned(), "AP8=".to_owned())].into(),
-            withheld: 0,
+            ..Projection::default()
         }
     }
 

@@ -10,16 +10,15 @@ use super::{Entry, flat};
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> String {
     let mut out = String::new();
     for (key, value) in entries {
-        // A key has none of the letters that would need an escape.
-        out.push_str(key.as_str());
+        escape(key.as_str(), true, &mut out);
         out.push('=');
-        write_value(&flat(value), &mut out);
+        escape(&flat(value), false, &mut out);
         out.push('\n');
     }
     out
 }
 
-fn write_value(text: &str, out: &mut String) {
+fn escape(text: &str, is_key: bool, out: &mut String) {
     for (position, letter) in text.chars().enumerate() {
         match letter {
             '\\' => out.push_str("\\\\"),
@@ -27,14 +26,15 @@ fn write_value(text: &str, out: &mut String) {
             '\r' => out.push_str("\\r"),
             '\t' => out.push_str("\\t"),
             '\u{c}' => out.push_str("\\f"),
-            // White space before a value is skipped by readers.
-            ' ' if position == 0 => out.push_str("\\ "),
-            // Not needed in a value; `Properties.store` does it all the same, and some readers look for comments anywhere.
+            // White space before a value is skipped by readers, and white space in a key ends it.
+            ' ' if is_key || position == 0 => out.push_str("\\ "),
+            // Needed in a key only; `Properties.store` does it in values too, and some readers look for comments anywhere.
             '=' | ':' | '#' | '!' => out.extend(['\\', letter]),
             ' '..='~' => out.push(letter),
             other => {
                 for unit in other.encode_utf16(&mut [0; 2]) {
-                    write!(out, "\\u{unit:04X}").expect("a string takes everything");
+                    // Writing to a string does not fail.
+                    let _ = write!(out, "\\u{unit:04X}");
                 }
             }
         }
@@ -129,7 +129,7 @@ mod tests {
     proptest! {
         #[test]
         fn java_reads_every_key_and_value_exactly(
-            key in "[A-Za-z0-9_]([A-Za-z0-9._-]{0,20}[A-Za-z0-9_])?",
+            key in r"[a#!=:\\é][a#!=: \\é\[\].-]{0,8}[a=:\\]",
             value in ".{0,12}|[ a=:#!\\\\\n\r\t\u{c}u0-9\u{80}-\u{ff}]{0,12}",
         ) {
             let file = rendered(&key, &ConfigValue::from_text(&value).expect("small"));

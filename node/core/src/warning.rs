@@ -1,0 +1,52 @@
+//! Warnings about a change: pure data. The parsers and renderers that find them run in the node, never in apply.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::ConfigKey;
+
+/// Something about the change of one key that is allowed, and probably a mistake. Never holds a secret's value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Warning {
+    /// One of the constants of this type. A string, so that clients can read the codes of later versions.
+    pub code: String,
+    /// The key that is changed.
+    pub key: ConfigKey,
+    /// What is wrong, for people.
+    pub message: String,
+}
+
+impl Warning {
+    /// A `.json`, `.yaml`, `.yml` or `.toml` key does not parse.
+    pub const INVALID_SYNTAX: &str = "InvalidSyntax";
+    /// The value has another type than the one it replaces or overrides.
+    pub const TYPE_CHANGED: &str = "TypeChanged";
+    /// A projection or the dotenv view would leave a key out.
+    pub const NOT_RENDERABLE: &str = "NotRenderable";
+    /// Stands for the warnings that are not listed.
+    pub const TOO_MANY: &str = "TooManyWarnings";
+
+    /// Most warnings of one change, [`Self::TOO_MANY`] included.
+    pub const MAX_LISTED: usize = 50;
+    /// Longest message in bytes.
+    pub const MAX_MESSAGE_BYTES: usize = 1024;
+    /// Most warnings that [`Self::summary`] spells out.
+    const MAX_IN_SUMMARY: usize = 3;
+
+    /// A warning, with `message` cut to the limit.
+    pub fn new(code: &str, key: &ConfigKey, mut message: String) -> Self {
+        message.truncate(message.floor_char_boundary(Self::MAX_MESSAGE_BYTES));
+        Self {
+            code: code.to_owned(),
+            key: key.clone(),
+            message,
+        }
+    }
+
+    /// The first of `warnings` in one line.
+    pub fn summary(warnings: &[Self]) -> String {
+        let first = warnings.iter().take(Self::MAX_IN_SUMMARY);
+        let first: Vec<_> = first.map(|it| format!("{}: {}", it.key, it.message)).collect();
+        let more = if warnings.len() > first.len() { "; and more" } else { "" };
+        first.join("; ") + more
+    }
+}

@@ -1,0 +1,199 @@
+//! Writes keys and values in the flat formats: dotenv, Java properties, and one file per key.
+
+pub mod dotenv;
+pub mod files;
+pub mod properties;
+#[cfg(test)]
+mod readers;
+
+use std::collections::BTreeMap;
+
+use confman_core::ids::ConfigKey;
+use confman_core::value::ConfigValue;
+
+use self::dotenv::Dialect;
+
+/// One key and its value.
+pub type Entry<'e> = (&'e ConfigKey, &'e ConfigValue);
+
+/// Why a format cannot render a key. No message has a part of the value in it.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RenderError {
+    /// Two keys would get the same name.
+    #[error("the keys {first} and {second} would both be named {name}")]
+    SameName {
+        /// The key that gets the name.
+        first: ConfigKey,
+        /// The key that is left out.
+        second: ConfigKey,
+        /// The name.
+        name: String,
+    },
+    /// The name means something else to a shell.
+    #[error("the key {key} would be named {name}, which a shell keeps for itself")]
+    ReservedName {
+        /// The key.
+        key: ConfigKey,
+        /// The name.
+        name: String,
+    },
+    /// The value has a zero byte, which an environment cannot hold.
+    #[error("the value of {key} has a zero byte, which an environment cannot hold")]
+    ZeroByte {
+        /// The key.
+        key: ConfigKey,
+    },
+    /// The format has no name for the key.
+    #[error("the key {key} {reason}")]
+    InvalidName {
+        /// The key.
+        key: ConfigKey,
+        /// The rest of the sentence.
+        reason: &'static str,
+    },
+    /// The readers of the format would not get the value back.
+    #[error("the value of {key} {reason}")]
+    InvalidValue {
+        /// The key.
+        key: ConfigKey,
+        /// The rest of the sentence.
+        reason: &'static str,
+    },
+}
+
+impl RenderError {
+    /// The key that is left out.
+    pub fn key(&self) -> &ConfigKey {
+        match self {
+            Self::SameName { second: key, .. }
+            | Self::ReservedName { key, .. }
+            | Self::ZeroByte { key }
+            | Self::InvalidName { key, .. }
+            | Self::InvalidValue { key, .. } => key,
+        }
+    }
+
+    /// The collision of two keys over `name`. A key that is spelled like the name gets it, else the one that sorts first.
+    pub fn collision(one: &ConfigKey, other: &ConfigKey, name: &str) -> Self {
+        let mut keys = [one.clone(), other.clone()];
+        keys.sort_by(|one, other| rank(one, name).cmp(&rank(other, name)));
+        let [first, second] = keys;
+        let name = name.to_owned();
+        Self::SameName { first, second, name }
+    }
+}
+
+fn rank<'k>(key: &'k ConfigKey, name: &str) -> (bool, &'k ConfigKey) {
+    (key.as_str() != name, key)
+}
+
+/// What a format made of some entries.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rendered<T> {
+    /// Every entry that it can render.
+    pub output: T,
+    /// The others.
+    pub omitted: Vec<RenderError>,
+}
+
+impl<T> Rendered<T> {
+    /// The output, unless an entry is missing from it.
+    pub fn complete(self) -> Result<T, RenderError> {
+        self.omitted.into_iter().next().map_or(Ok(self.output), Err)
+    }
+}
+
+/// The formats that cannot render every key and value. JSON, YAML and properties can.
+///
+/// A name has all the ASCII letters and digits of its key, in order, and no others; and where the key begins with a letter, it
+/// begins as the key does up to the first other character. The search for collisions relies on both.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Layout {
+    /// One file per key, in a `ConfigMap`.
+    Files,
+    /// One variable per key.
+    Dotenv(Dialect),
+}
+
+impl Layout {
+    /// The name of the file or variable of `key`.
+    pub fn name(self, key: &ConfigKey) -> Result<String, RenderError> {
+        match self {
+            Self::Files => files::name(key),
+            Self::Dotenv(dialect) => dialect.name(key),
+        }
+    }
+
+    /// Checks that `value` can be written.
+    pub fn check_value(self, key: &ConfigKey, value: &ConfigValue) -> Result<(), RenderError> {
+        match self {
+            Self::Files => Ok(()),
+            Self::Dotenv(dialect) => dialect.line(&dotenv::name_of(key.as_str()), (key, value)).map(drop),
+        }
+    }
+
+    /// Gives each entry its name, in the order given.
+    fn named<'e>(self, entries: impl IntoIterator<Item = Entry<'e>>) -> Vec<Result<(String, Entry<'e>), RenderError>> {
+        let named: Vec<_> = entries.into_iter().map(|entry| (self.name(entry.0), entry)).collect();
+        let mut owners = BTreeMap::<String, &ConfigKey>::new();
+        for (name, (key, _)) in &named {
+            if let Ok(name) = name {
+                let owner = owners.entry(name.clone()).or_insert(key);
+                *owner = rank(owner, name).min(rank(key, name)).1;
+            }
+        }
+        let owned = |(name, entry): (Result<String, RenderError>, Entry<'e>)| {
+            let name = name?;
+            match owners.get(&name).filter(|owner| **owner != entry.0) {
+                Some(owner) => Err(RenderError::collision(owner, entry.0, &name)),
+                None => Ok((name, entry)),
+            }
+        };
+        named.into_iter().map(owned).collect()
+    }
+}
+
+/// The value in a flat format: text and references as they are, bytes and what is sealed in base64, everything else as
+/// compact JSON.
+pub fn flat(value: &ConfigValue) -> String {
+    value.json_string().map_or_else(|| value.to_json_text(), Into::into)
+}
+
+/// `key` with .NET's `:` as `__`, and each `[index]` of Spring as a segment after `separator`.
+fn without_sections(key: &str, separator: char) -> String {
+    let (mut name, mut rest) = (String::new(), key);
+    while let Some((before, after)) = rest.split_once('[')
+        && let Some((index, after)) = after.split_once(']')
+    {
+        name.push_str(before);
+        name.push(separator);
+        name.push_str(index);
+        if after.starts_with(|next: char| next.is_ascii_alphanumeric()) {
+            name.push(separator);
+        }
+        rest = after;
+    }
+    (name + rest).replace(':', "__")
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn a_name_keeps_the_letters_and_the_start_of_its_key(key in r"[ab1_.:$ é\[\]-]{1,8}") {
+            let Ok(key) = ConfigKey::parse(&key) else { return Ok(()) };
+            let letters = |text: &str| text.replace(|it: char| !it.is_ascii_alphanumeric(), "");
+            let start = |text: &str| {
+                let start = text.split(|it: char| !it.is_ascii_alphanumeric()).next();
+                start.filter(|start| start.starts_with(char::is_alphabetic)).map(str::to_owned)
+            };
+            for name in [Layout::Files, Layout::Dotenv(Dialect::Sh)].iter().flat_map(|layout| layout.name(&key)) {
+                prop_assert_eq!((letters(&name), start(&name)), (letters(key.as_str()), start(key.as_str())));
+            }
+        }
+    }
+}

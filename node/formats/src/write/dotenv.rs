@@ -1,0 +1,253 @@
+//! An environment file. Its readers disagree about quotes, so there is a [`Dialect`] for each family.
+//!
+//! `docs/reference/formats.md` has the rules for names and values, and what each reader makes of them.
+
+use confman_core::ids::ConfigKey;
+
+use super::{Entry, Layout, RenderError, Rendered, flat, without_sections};
+
+/// Variables that bash does not let a file set, or that mean something else afterwards.
+const RESERVED: [&str; 14] = [
+    "_",
+    "BASHOPTS",
+    "BASHPID",
+    "BASH_ARGC",
+    "BASH_ARGV",
+    "BASH_VERSINFO",
+    "EUID",
+    "FUNCNAME",
+    "GROUPS",
+    "IFS",
+    "PPID",
+    "RANDOM",
+    "SHELLOPTS",
+    "UID",
+];
+
+/// Longest line, with its line feed, that Docker and kustomize read.
+const MAX_DOCKER_LINE_BYTES: usize = 64 * 1024;
+
+/// Who reads the file.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::EnumString, strum::VariantNames,
+)]
+#[strum(serialize_all = "lowercase")]
+pub enum Dialect {
+    /// A POSIX shell, by `set -a; . ./file`. Quoted so that python-dotenv and Node agree where they can.
+    #[default]
+    Sh,
+    /// `docker --env-file` and kustomize, which take everything after `=` as it is.
+    Docker,
+    /// Node's dotenv package and `node --env-file`, which have three kinds of quotes and no escapes.
+    Node,
+}
+
+/// The file with one variable per entry, in the order given.
+pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect) -> Rendered<String> {
+    let (mut output, mut omitted) = (String::new(), Vec::new());
+    for named in Layout::Dotenv(dialect).named(entries) {
+        match named.and_then(|(name, entry)| dialect.line(&name, entry)) {
+            Ok(line) => output.push_str(&line),
+            Err(error) => omitted.push(error),
+        }
+    }
+    // At the end, where a reader that stumbles over a comment loses nothing.
+    output.extend(
+        omitted
+            .iter()
+            .map(|error| format!("# left out {}: {error}\n", error.key())),
+    );
+    Rendered { output, omitted }
+}
+
+/// The variable of a key: `Logging:LogLevel` is `Logging__LogLevel`, `routes[0].id` is `routes_0_id`, `2fa` is `_2fa`.
+pub fn name_of(key: &str) -> String {
+    let name = without_sections(key, '_').replace(|it: char| !it.is_ascii_alphanumeric(), "_");
+    if name.starts_with(|first: char| first.is_ascii_digit()) {
+        format!("_{name}")
+    } else {
+        name
+    }
+}
+
+impl Dialect {
+    pub(super) fn name(self, key: &ConfigKey) -> Result<String, RenderError> {
+        if !key.as_str().is_ascii() {
+            let reason = "has a character outside ASCII, which the name of an environment variable cannot have";
+            let key = key.clone();
+            return Err(RenderError::InvalidName { key, reason });
+        }
+        let name = name_of(key.as_str());
+        if self == Self::Sh && RESERVED.contains(&name.as_str()) {
+            return Err(RenderError::ReservedName { key: key.clone(), name });
+        }
+        Ok(name)
+    }
+
+    pub(super) fn line(self, name: &str, (key, value): Entry<'_>) -> Result<String, RenderError> {
+        let text = flat(value);
+        if text.contains('\0') {
+            return Err(RenderError::ZeroByte { key: key.clone() });
+        }
+        let written = match self {
+            Self::Sh => Ok(for_sh(&text)),
+            Self::Docker => for_docker(name, text),
+            Self::Node => for_node(text),
+        };
+        let invalid = |reason| {
+            let key = key.clone();
+            RenderError::InvalidValue { key, reason }
+        };
+        Ok(format!("{name}={}\n", written.map_err(invalid)?))
+    }
+}
+
+/// True if every reader takes `text` as it is without quotes.
+fn is_bare(text: &str) -> bool {
+    text.chars().all(|it| {
+        if it.is_ascii() {
+            it.is_ascii_alphanumeric() || "_./:@%+,-=?*^[]".contains(it)
+        } else {
+            !is_trimmed(it)
+        }
+    })
+}
+
+/// True of what some reader trims, or takes for the end of a line.
+fn is_trimmed(it: char) -> bool {
+    it.is_whitespace() || it.is_control() || it == '\u{feff}'
+}
+
+fn for_sh(text: &str) -> String {
+    // python-dotenv takes a backslash before the closing quote for an escape, and loses the variables that follow.
+    let stem = text.trim_end_matches('\\');
+    let backslashes = r"\\".repeat(text.len() - stem.len());
+    if is_bare(stem) {
+        return format!("{stem}{backslashes}");
+    }
+    if !stem.contains('\'') {
+        return format!("'{stem}'{backslashes}");
+    }
+    let mut escaped = String::new();
+    for it in stem.chars() {
+        if matches!(it, '\\' | '"' | '$' | '`') {
+            escaped.push('\\');
+        }
+        escaped.push(it);
+    }
+    format!("\"{escaped}\"{backslashes}")
+}
+
+fn for_docker(name: &str, text: String) -> Result<String, &'static str> {
+    if text.contains(['\n', '\r']) {
+        return Err("has a line break, which Docker and kustomize cannot read");
+    }
+    if text.contains(|it| matches!(it, '\u{7f}'..='\u{9f}' | '\u{fffe}' | '\u{ffff}')) {
+        return Err("has a control character that kustomize cannot read");
+    }
+    if name.len() + text.len() + "=\n".len() > MAX_DOCKER_LINE_BYTES {
+        return Err("makes a line longer than the 64 KiB that Docker and kustomize read");
+    }
+    Ok(text)
+}
+
+fn for_node(text: String) -> Result<String, &'static str> {
+    if text.contains('\r') {
+        return Err("has a carriage return, which Node cannot read");
+    }
+    if is_bare(&text) {
+        return Ok(text);
+    }
+    // Within double quotes `\n` and `\r` are line breaks, and the dotenv package may read past a quote after a backslash.
+    let has_escape = text.contains(r"\n") || text.contains(r"\r");
+    let fits = |quote: &char| !(text.contains(*quote) || text.ends_with('\\') || (*quote == '"' && has_escape));
+    let quotes = ['\'', '"', '`'];
+    if let Some(quote) = quotes.into_iter().find(fits) {
+        return Ok(format!("{quote}{text}{quote}"));
+    }
+    let ends_early = text.contains(['#', '\n', '\u{2028}', '\u{2029}']);
+    if ends_early || text.starts_with(quotes) || text.trim_matches(is_trimmed) != text {
+        return Err("needs quotes, and none of Node's three kinds can hold it");
+    }
+    Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_core::value::ConfigValue;
+
+    use super::*;
+
+    fn text(text: &str) -> ConfigValue {
+        ConfigValue::from_text(text).expect("small")
+    }
+
+    fn rendered(dialect: Dialect, entries: &[(&str, ConfigValue)]) -> Rendered<String> {
+        let key = |name| ConfigKey::parse(name).expect("a key");
+        let entries: Vec<_> = entries.iter().map(|(name, value)| (key(name), value)).collect();
+        render(entries.iter().map(|(key, value)| (key, *value)), dialect)
+    }
+
+    #[test]
+    fn each_kind_of_value_has_its_line() {
+        let json = |text| ConfigValue::from_json_text(text).expect("JSON");
+        let entries = [
+            ("rate-limit", json("1000")),
+            ("2fa", json("true")),
+            ("none", json("null")),
+            ("limits", json("{\"a\": [1, \"x\"]}")),
+            ("logo", ConfigValue::from_bytes(vec![0, 159, 146, 150]).expect("small")),
+        ];
+        let expected = "rate_limit=1000\n_2fa=true\nnone=null\nlimits='{\"a\":[1,\"x\"]}'\nlogo=AJ+Slg==\n";
+        assert_eq!(rendered(Dialect::Sh, &entries).complete().as_deref(), Ok(expected));
+    }
+
+    #[test]
+    fn each_dialect_has_its_quotes() {
+        for (dialect, value, expected) in [
+            (Dialect::Sh, "", ""),
+            (Dialect::Sh, "Zürich", "Zürich"),
+            (Dialect::Sh, "Corner Shop", "'Corner Shop'"),
+            (Dialect::Sh, r"C:\new\reports", r"'C:\new\reports'"),
+            (Dialect::Sh, r"^\d+$", r"'^\d+$'"),
+            (Dialect::Sh, "it's $HOME", r#""it's \$HOME""#),
+            (Dialect::Docker, "Corner Shop", "Corner Shop"),
+            (Dialect::Node, r#"{"msg":"it's"}"#, r#"`{"msg":"it's"}`"#),
+        ] {
+            let file = rendered(dialect, &[("V", text(value))]).complete();
+            assert_eq!(file, Ok(format!("V={expected}\n")));
+        }
+    }
+
+    #[test]
+    fn names_follow_spring_and_dotnet() {
+        for (key, name) in [
+            (
+                "Logging:LogLevel:Microsoft.AspNetCore",
+                "Logging__LogLevel__Microsoft_AspNetCore",
+            ),
+            ("routes[0].id", "routes_0_id"),
+            ("grid[0][1]", "grid_0_1"),
+            ("level.Outer$Inner", "level_Outer_Inner"),
+            ("a > b", "a___b"),
+            (".env", "_env"),
+        ] {
+            assert_eq!(name_of(key), name);
+        }
+    }
+
+    #[test]
+    fn a_key_that_cannot_be_rendered_is_named_and_the_others_stay() {
+        let keys = ["UID", "a-b", "a.b", "c-d", "c_d", "Größe"];
+        let mut entries = keys.map(|key| (key, text(key))).to_vec();
+        entries.push(("zero", text("a\0b")));
+        let file = rendered(Dialect::Sh, &entries);
+        let omitted: Vec<_> = file.omitted.iter().map(|error| error.key().as_str()).collect();
+        assert_eq!(omitted, ["UID", "a.b", "c-d", "Größe", "zero"]);
+        let (variables, comments) = file.output.split_once('#').expect("comments");
+        assert_eq!(variables, "a_b=a-b\nc_d=c_d\n");
+        assert!(comments.contains("# left out a.b: the keys a-b and a.b would both be named a_b\n"));
+        let docker = rendered(Dialect::Docker, &[("UID", text("1000"))]);
+        assert_eq!(docker.complete().as_deref(), Ok("UID=1000\n"));
+    }
+}

@@ -1,0 +1,324 @@
+//! The output as the real readers read it. `make readers` runs those that need more than a shell and Node.
+
+use std::collections::BTreeMap;
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::path::Path;
+use std::process::Command;
+use std::sync::mpsc::{Receiver, channel};
+
+use confman_core::ids::ConfigKey;
+use confman_core::value::ConfigValue;
+use proptest::strategy::{Strategy as _, ValueTree as _};
+use proptest::test_runner::TestRunner;
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::dotenv::{self, Dialect};
+use super::properties;
+
+const AWKWARD: [&str; 36] = [
+    "",
+    "plain",
+    "Zürich",
+    "東京🚀",
+    "Corner Shop",
+    " padded ",
+    "tab\there",
+    "no\u{a0}break\u{a0}",
+    "a=b=c",
+    "#ff8800",
+    "a #b",
+    "https://example.com/a?b=c&d=e#f",
+    "postgres://app:p%40ss@db:5432/app?sslmode=require",
+    "*/5 * * * *",
+    "[1,2]",
+    "~/data",
+    "a;b|c>d",
+    "wow!",
+    "pa$$word",
+    "${HOME}/data",
+    "$(id)",
+    "`id`",
+    r"C:\new\reports",
+    r"C:\Program Files\",
+    r"\\server\share",
+    r"^\d+$",
+    "it's",
+    "'quoted'",
+    "\"quoted\"",
+    r#"{"a":"b\n"}"#,
+    r#"{"msg":"it's"}"#,
+    "it's $5",
+    "it's \"a\" `b`",
+    "-----BEGIN KEY-----\nAA==\n-----END KEY-----\n",
+    "a: 'b' # c\nD=e",
+    "one\r\ntwo",
+];
+
+type Variables = BTreeMap<String, String>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reader {
+    Shell(&'static str),
+    PythonDotenv,
+    NodeDotenv,
+    NodeEnvFile,
+    Docker,
+    Kustomize,
+}
+
+/// A folder for files and packages, and a server on loopback that stands where the Docker engine and the API server would.
+struct Bench {
+    folder: TempDir,
+    server: SocketAddr,
+    bodies: Receiver<Vec<u8>>,
+}
+
+impl Bench {
+    fn new() -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+        let (server, (sender, bodies)) = (listener.local_addr().expect("an address"), channel());
+        std::thread::spawn(move || {
+            let bodies = listener.incoming().flatten().filter_map(|stream| answer(&stream));
+            bodies
+                .filter(|body| !body.is_empty())
+                .try_for_each(|body| sender.send(body))
+        });
+        let folder = tempfile::tempdir().expect("a folder");
+        Self { folder, server, bodies }
+    }
+
+    /// What `command` prints; none if it fails.
+    fn run(&self, command: &mut Command) -> Option<String> {
+        let output = command.current_dir(&self.folder).output();
+        let output = output
+            .map_err(|error| format!("{command:?}: {error}"))
+            .expect("it is installed");
+        let text = String::from_utf8(output.stdout).ok();
+        text.filter(|_| output.status.success())
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.folder.path().join(name), text).expect("the file can be written");
+    }
+
+    /// The variables that `reader` finds in `file` and whose names begin with `V_`; none if it refuses the file.
+    fn read(&self, reader: Reader, file: &str) -> Option<Variables> {
+        self.write("config.env", file);
+        let json = |command: &mut Command| serde_json::from_str::<Variables>(&self.run(command)?).ok();
+        let mut variables = match reader {
+            Reader::Shell(shell) => {
+                let script = ["-c", "set -aeu; . ./config.env; exec env -0"];
+                pairs(self.run(Command::new(shell).args(script))?.split_terminator('\0'))
+            }
+            Reader::PythonDotenv => {
+                let script = "import dotenv, json; print(json.dumps(dotenv.dotenv_values('config.env')))";
+                json(Command::new("python3").args(["-c", script]).env("PYTHONPATH", "python"))?
+            }
+            Reader::NodeDotenv => {
+                let script = "JSON.stringify(require('dotenv').parse(fs.readFileSync('config.env')))";
+                json(Command::new("node").args(["-p", script]))?
+            }
+            Reader::NodeEnvFile => {
+                json(Command::new("node").args(["--env-file=config.env", "-p", "JSON.stringify(process.env)"]))?
+            }
+            Reader::Docker => self.read_by_docker()?,
+            Reader::Kustomize => self.read_by_kustomize()?,
+        };
+        variables.retain(|name, _| name.starts_with("V_"));
+        Some(variables)
+    }
+
+    fn read_by_docker(&self) -> Option<Variables> {
+        let host = format!("tcp://{}", self.server);
+        let arguments = [
+            "--config",
+            ".",
+            "--host",
+            &host,
+            "create",
+            "--env-file",
+            "config.env",
+            "image",
+        ];
+        self.run(Command::new("docker").args(arguments))?;
+        let request: Value = serde_json::from_slice(&self.bodies.recv().ok()?).ok()?;
+        Some(pairs(request["Env"].as_array()?.iter().filter_map(Value::as_str)))
+    }
+
+    fn read_by_kustomize(&self) -> Option<Variables> {
+        self.write(
+            "kustomization.yaml",
+            "configMapGenerator: [{name: env, envs: [config.env]}]",
+        );
+        let cluster = format!("clusters: [{{name: c, cluster: {{server: 'http://{}'}}}}]", self.server);
+        let context = "contexts: [{name: c, context: {cluster: c}}]\ncurrent-context: c";
+        self.write("kubeconfig", &format!("{cluster}\n{context}"));
+        let map = self.run(
+            Command::new("kubectl")
+                .args(["kustomize", "."])
+                .env("KUBECONFIG", "kubeconfig"),
+        )?;
+        let map: Value = serde_yaml::from_str(&map).ok()?;
+        serde_json::from_value(map["data"].clone()).ok()
+    }
+
+    /// Asserts that `reader` gets exactly the values that `dialect` renders, of the awkward ones and of random ones.
+    fn assert_exact(&self, reader: Reader, dialect: Dialect) {
+        let strategy = "[^\0]{0,12}|[anr'\"\\\\$`{}()!#~*?;&|<>= \n\r\t\u{a0}\u{2028}-]{0,8}|[a'\"`\\\\# \n]{0,6}";
+        let mut runner = TestRunner::deterministic();
+        let random = (0..1500).map(|_| strategy.new_tree(&mut runner).expect("a value").current());
+        let values = AWKWARD.map(str::to_owned).into_iter().chain(random);
+        let longest = "x".repeat(64 * 1024 - "V_LONG=\n".len());
+        let variables = values.enumerate().map(|(index, value)| (format!("V_{index}"), value));
+        let long = [("V_LONGER".to_owned(), longest.clone()), ("V_LONG".to_owned(), longest)];
+        let (file, expected) = rendered(variables.chain(long).collect(), dialect);
+        assert!(expected.len() > 900, "{dialect} renders {} values", expected.len());
+        let found = self.read(reader, &file).unwrap_or_default();
+        for (name, value) in &expected {
+            assert_eq!(found.get(name), Some(value), "{reader:?} reads {name}");
+        }
+        assert_eq!(found.len(), expected.len(), "{reader:?}");
+    }
+
+    /// A cell of the table: how many awkward values `reader` gets right, each in a file with another variable after it.
+    fn measure(&self, reader: Reader, dialect: Dialect) -> usize {
+        let is_right = |value: &&str| {
+            let variables = [("V_1", *value), ("V_2", "next")].map(|(name, value)| (name.to_owned(), value.to_owned()));
+            let (file, _) = rendered(variables.clone().into(), dialect);
+            self.read(reader, &file) == Some(variables.into())
+        };
+        AWKWARD.into_iter().filter(is_right).count()
+    }
+}
+
+/// Answers one HTTP request as if a container had been created, and returns its body.
+fn answer(mut stream: &TcpStream) -> Option<Vec<u8>> {
+    let mut request = BufReader::new(stream);
+    let head: Vec<_> = request
+        .by_ref()
+        .lines()
+        .map_while(Result::ok)
+        .take_while(|line| !line.is_empty())
+        .collect();
+    let length = head
+        .iter()
+        .find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok());
+    let mut body = vec![0; length.unwrap_or(0)];
+    request.read_exact(&mut body).ok()?;
+    let answer = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 10\r\nConnection: close\r\n\r\n";
+    let content = if head.first()?.starts_with("HEAD") {
+        ""
+    } else {
+        r#"{"Id":"1"}"#
+    };
+    stream.write_all(format!("{answer}{content}").as_bytes()).ok()?;
+    Some(body)
+}
+
+fn pairs<'t>(lines: impl Iterator<Item = &'t str>) -> Variables {
+    let pairs = lines.filter_map(|line| line.split_once('='));
+    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+}
+
+fn entries(variables: &Variables) -> BTreeMap<ConfigKey, ConfigValue> {
+    let entry = |(key, value): (&String, &String)| {
+        (
+            ConfigKey::parse(key).expect("a key"),
+            ConfigValue::from_text(value).expect("small"),
+        )
+    };
+    variables.iter().map(entry).collect()
+}
+
+/// The file, and those of `variables` that are in it.
+fn rendered(mut variables: Variables, dialect: Dialect) -> (String, Variables) {
+    let file = dotenv::render(&entries(&variables), dialect);
+    for error in &file.omitted {
+        variables.remove(error.key().as_str());
+    }
+    (file.output, variables)
+}
+
+#[test]
+fn shells_and_node_read_their_dialects_exactly() {
+    let bench = Bench::new();
+    bench.assert_exact(Reader::Shell("sh"), Dialect::Sh);
+    bench.assert_exact(Reader::Shell("bash"), Dialect::Sh);
+    bench.assert_exact(Reader::NodeEnvFile, Dialect::Node);
+}
+
+#[test]
+#[ignore = "needs npm, pip, dash, docker and kubectl"]
+fn long_the_documented_table_is_what_the_readers_read() {
+    let bench = Bench::new();
+    let npm = ["install", "--prefix", ".", "dotenv@18.0.10"];
+    bench.run(Command::new("npm").args(npm)).expect("npm installs dotenv");
+    let pip = ["-m", "pip", "install", "--target", "python", "python-dotenv==1.2.2"];
+    bench
+        .run(Command::new("python3").args(pip))
+        .expect("pip installs python-dotenv");
+    let readers = [
+        ("bash", Reader::Shell("bash"), Some(Dialect::Sh)),
+        ("dash", Reader::Shell("dash"), Some(Dialect::Sh)),
+        ("python-dotenv", Reader::PythonDotenv, None),
+        ("Node's `dotenv`", Reader::NodeDotenv, Some(Dialect::Node)),
+        ("`node --env-file`", Reader::NodeEnvFile, Some(Dialect::Node)),
+        ("`docker --env-file`", Reader::Docker, Some(Dialect::Docker)),
+        ("kustomize `envs`", Reader::Kustomize, Some(Dialect::Docker)),
+    ];
+    let mut rows = Vec::new();
+    for (name, reader, own) in readers {
+        own.inspect(|own| bench.assert_exact(reader, *own));
+        let cells = [Dialect::Sh, Dialect::Node, Dialect::Docker].map(|dialect| {
+            // A shell would run what the other dialects leave unquoted.
+            if matches!(reader, Reader::Shell(_)) && dialect != Dialect::Sh {
+                return "unsafe".to_owned();
+            }
+            bench.measure(reader, dialect).to_string()
+        });
+        rows.push(format!("| {name} | {} |\n", cells.join(" | ")));
+    }
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/formats.md");
+    let (page, table) = (std::fs::read_to_string(page).expect("the page"), rows.concat());
+    assert!(
+        page.contains(&table),
+        "docs/reference/formats.md lacks these rows:\n{table}"
+    );
+}
+
+#[test]
+#[ignore = "needs a JDK"]
+fn long_java_reads_every_key_and_value_exactly() {
+    let keys = [
+        "Logging:LogLevel",
+        "routes[0].id",
+        "a b",
+        "a=b",
+        "#a",
+        "!a",
+        r"a\b",
+        "größe🚀",
+        "$",
+        ">",
+    ];
+    let values = AWKWARD
+        .iter()
+        .enumerate()
+        .map(|(index, value)| (format!("v{index}"), (*value).to_owned()));
+    let expected: Variables = values.chain(keys.map(|key| (key.to_owned(), key.to_owned()))).collect();
+    let bench = Bench::new();
+    bench.write("config.properties", &properties::render(&entries(&expected)));
+    let program = r#"class Read { public static void main(String[] none) throws Exception {
+        var all = new java.util.Properties();
+        all.load(new java.io.FileInputStream("config.properties"));
+        for (var it : all.entrySet()) System.out.write((it.getKey() + "\0" + it.getValue() + "\0").getBytes("UTF-8"));
+        System.out.flush();
+    } }"#;
+    bench.write("Read.java", program);
+    let printed = bench.run(Command::new("java").arg("Read.java")).expect("Java reads it");
+    let mut fields = printed.split_terminator('\0').map(str::to_owned);
+    let found: Variables = std::iter::from_fn(|| fields.next().zip(fields.next())).collect();
+    assert_eq!(found, expected);
+}

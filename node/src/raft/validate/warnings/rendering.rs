@@ -1,0 +1,295 @@
+//! The keys that a projection or the dotenv view would leave out after a change, in its namespace and in those that inherit it.
+//!
+//! Only what the change brings about counts: a key whose name is a problem already can still be updated.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_api::limits;
+use confman_api::projection::{ProjectionFormat, formats_label};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::ConfigNamespace;
+use confman_core::state::StateView as _;
+use confman_core::warning::Warning;
+use confman_formats::write::dotenv::Dialect;
+use confman_formats::write::{Layout, RenderError};
+use confman_store::{ReadError, SnapshotView};
+
+use super::{MayRead, Put};
+use crate::auth::access::layers;
+
+/// Outputs that a message names; it counts the others.
+const MAX_NAMED: usize = 3;
+
+/// How a projection names its keys; none if it can render every key.
+pub fn layout(format: ProjectionFormat) -> Option<Layout> {
+    match format {
+        ProjectionFormat::Keys => Some(Layout::Files),
+        ProjectionFormat::Dotenv => Some(Layout::Dotenv(Dialect::Sh)),
+        ProjectionFormat::DotenvDocker => Some(Layout::Dotenv(Dialect::Docker)),
+        ProjectionFormat::DotenvNode => Some(Layout::Dotenv(Dialect::Node)),
+        ProjectionFormat::Json | ProjectionFormat::Yaml | ProjectionFormat::Properties => None,
+    }
+}
+
+/// One way in which a namespace is read.
+struct Output<'a> {
+    namespace: &'a NamespacePath,
+    /// None for the dotenv view over HTTP, which every namespace has.
+    projection: Option<ProjectionFormat>,
+    layout: Layout,
+    /// The namespaces whose keys it has, nearest first.
+    layers: &'a [NamespacePath],
+    /// The first of those, below the namespace of the change.
+    nearer: &'a [NamespacePath],
+    is_readable: bool,
+}
+
+impl Output<'_> {
+    fn name(&self) -> String {
+        match (self.projection, self.is_readable) {
+            (None, true) => format!("the dotenv view of {}", self.namespace),
+            (Some(format), true) => format!("the {format} projection of {}", self.namespace),
+            (None, false) => "the dotenv view of a namespace below".to_owned(),
+            (Some(_), false) => "a projection of a namespace below".to_owned(),
+        }
+    }
+}
+
+/// The search for what one change makes unrenderable.
+struct Search<'a, 'v> {
+    view: &'a SnapshotView<'v>,
+    namespace: &'a NamespacePath,
+    puts: &'a [Put<'a>],
+    deleted: &'a [&'a ConfigKey],
+    /// The puts of keys that the namespace does not have yet, by their [`letters`].
+    added: BTreeMap<String, Vec<&'a Put<'a>>>,
+    /// For each namespace, its keys with the same letters as an added one.
+    similar: BTreeMap<NamespacePath, Vec<ConfigKey>>,
+    /// For each layout, the values that it cannot hold and the added keys that it has no name for.
+    invalid: BTreeMap<Layout, Vec<(&'a Put<'a>, RenderError)>>,
+    /// For each changed key and problem, the outputs that have it.
+    found: BTreeMap<(&'a ConfigKey, String), Vec<String>>,
+}
+
+pub(super) fn warnings(
+    view: &SnapshotView<'_>,
+    namespace: &NamespacePath,
+    (puts, deleted): (&[Put<'_>], &[&ConfigKey]),
+    may_read: MayRead<'_>,
+) -> Result<Vec<Warning>, ReadError> {
+    let mut search = Search {
+        view,
+        namespace,
+        puts,
+        deleted,
+        added: BTreeMap::new(),
+        similar: BTreeMap::new(),
+        invalid: BTreeMap::new(),
+        found: BTreeMap::new(),
+    };
+    for put in puts {
+        if view.live(namespace, put.key)?.is_none() {
+            search.added.entry(letters(put.key)).or_default().push(put);
+        }
+    }
+    let namespaces = view.namespaces();
+    let is_reached = |found: &&ConfigNamespace| found.path == *namespace || found.path.is_below(namespace);
+    for reader in namespaces.values().map(AsRef::as_ref).filter(is_reached) {
+        let layers = layers(namespaces, &reader.path);
+        let Some(depth) = layers.iter().position(|layer| layer == namespace) else {
+            continue;
+        };
+        let is_readable = depth == 0 || may_read(&reader.path);
+        for (projection, layout, is_effective) in outputs(reader) {
+            if is_effective || depth == 0 {
+                search.check(&Output {
+                    namespace: &reader.path,
+                    projection,
+                    layout,
+                    layers: if is_effective { &layers } else { &layers[..1] },
+                    nearer: &layers[..depth],
+                    is_readable,
+                })?;
+            }
+        }
+    }
+    let found = search.found.into_iter();
+    Ok(found
+        .map(|((key, problem), outputs)| warning(key, &problem, &outputs))
+        .collect())
+}
+
+/// The projections that the labels of `namespace` list, and its dotenv view; each with whether it has inherited keys.
+fn outputs(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<ProjectionFormat>, Layout, bool)> {
+    let projections = [false, true].into_iter().flat_map(|is_effective| {
+        let label = namespace.settings.labels.get(formats_label(is_effective));
+        let names = label.into_iter().flat_map(|names| names.split(','));
+        let formats = names.filter_map(|name| ProjectionFormat::parse(name.trim()));
+        formats.filter_map(move |format| Some((Some(format), layout(format)?, is_effective)))
+    });
+    projections.chain([(None, Layout::Dotenv(Dialect::Sh), true)])
+}
+
+fn warning(key: &ConfigKey, problem: &str, outputs: &[String]) -> Warning {
+    let mut seen = BTreeSet::new();
+    let mut distinct = outputs.iter().map(String::as_str).filter(|name| seen.insert(*name));
+    let named = distinct.by_ref().take(MAX_NAMED).collect::<Vec<_>>().join(", ");
+    let message = match distinct.count() {
+        0 => format!("{problem}. This affects {named}"),
+        more => format!("{problem}. This affects {named} and {more} more"),
+    };
+    Warning::new(Warning::NOT_RENDERABLE, key, message)
+}
+
+/// The ASCII letters and digits of `key`. Keys can only collide if these are the same.
+fn letters(key: &ConfigKey) -> String {
+    key.as_str().replace(|it: char| !it.is_ascii_alphanumeric(), "")
+}
+
+/// What every key begins with that can collide with `key`.
+fn start(key: &ConfigKey) -> &str {
+    let start = key.as_str().split(|it: char| !it.is_ascii_alphanumeric()).next();
+    start
+        .filter(|start| start.starts_with(char::is_alphabetic))
+        .unwrap_or("")
+}
+
+impl<'a> Search<'a, '_> {
+    fn check(&mut self, output: &Output<'_>) -> Result<(), ReadError> {
+        // The view of the namespace itself says all that those below would, but for collisions with their own keys.
+        let is_repeat = output.projection.is_none() && !output.nearer.is_empty();
+        if !is_repeat {
+            self.check_invalid(output)?;
+            self.check_among_added(output)?;
+        }
+        for layer in if is_repeat { output.nearer } else { output.layers } {
+            for other in self.similar_in(layer)? {
+                self.check_against(output, layer, &other)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn check_invalid(&mut self, output: &Output<'_>) -> Result<(), ReadError> {
+        let layout = output.layout;
+        let invalid = self.invalid.entry(layout).or_insert_with(|| {
+            let added = self.added.values().flatten();
+            let names = added.filter_map(|put| Some((*put, layout.name(put.key).err()?)));
+            let open = self.puts.iter().filter(|put| !put.value.is_sealed());
+            let values = open.filter_map(|put| Some((put, layout.check_value(put.key, &put.value).err()?)));
+            names.chain(values).collect()
+        });
+        for (put, error) in invalid.clone() {
+            let is_of_value = matches!(error, RenderError::ZeroByte { .. } | RenderError::InvalidValue { .. });
+            if self.reaches(output, put)? && (is_of_value || self.is_new(output, put)?) {
+                self.note(output, put, error.to_string());
+            }
+        }
+        Ok(())
+    }
+
+    fn check_among_added(&mut self, output: &Output<'_>) -> Result<(), ReadError> {
+        let alike: Vec<_> = self
+            .added
+            .values()
+            .filter(|puts| puts.len() > 1)
+            .flatten()
+            .copied()
+            .collect();
+        let mut by_name = BTreeMap::new();
+        for put in alike {
+            if let Ok(name) = output.layout.name(put.key)
+                && self.reaches(output, put)?
+                && self.is_new(output, put)?
+                && let Some(other) = by_name.insert(name.clone(), put.key)
+            {
+                self.note(output, put, collision(put.key, other, &name));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the added keys against `other`, a key of `layer`.
+    fn check_against(
+        &mut self,
+        output: &Output<'_>,
+        layer: &NamespacePath,
+        other: &ConfigKey,
+    ) -> Result<(), ReadError> {
+        let Ok(name) = output.layout.name(other) else {
+            return Ok(());
+        };
+        if output.projection.is_some() && self.view.live(layer, other)?.is_some_and(|live| live.is_sensitive) {
+            return Ok(());
+        }
+        for put in self.added.get(&letters(other)).cloned().unwrap_or_default() {
+            let collides = output.layout.name(put.key).is_ok_and(|own| own == name);
+            if collides && self.reaches(output, put)? && self.is_new(output, put)? {
+                let problem = if output.is_readable || !output.nearer.contains(layer) {
+                    collision(put.key, other, &name)
+                } else {
+                    format!("the key {} would get the same name as another key", put.key)
+                };
+                self.note(output, put, problem);
+            }
+        }
+        Ok(())
+    }
+
+    fn similar_in(&mut self, layer: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
+        let unknown = match self.similar.entry(layer.clone()) {
+            Entry::Occupied(known) => return Ok(known.get().clone()),
+            Entry::Vacant(unknown) => unknown,
+        };
+        let starts = self.added.values().flatten().map(|put| start(put.key));
+        let Some(prefix) = starts.reduce(common_prefix) else {
+            return Ok(Vec::new());
+        };
+        // A namespace with more keys has neither a dotenv view nor a projection.
+        let mut keys = self.view.live_keys(layer, prefix, limits::VIEW.value)?;
+        let is_deleted = |key: &ConfigKey| layer == self.namespace && self.deleted.contains(&key);
+        keys.retain(|key| self.added.contains_key(&letters(key)) && !is_deleted(key));
+        Ok(unknown.insert(keys).clone())
+    }
+
+    /// True if `output` gets the new value of `put`.
+    fn reaches(&self, output: &Output<'_>, put: &Put<'_>) -> Result<bool, ReadError> {
+        if put.is_hidden && output.projection.is_some() {
+            return Ok(false);
+        }
+        let is_final = || -> Result<bool, ReadError> {
+            let entry = self.view.entry(self.namespace, put.key)?;
+            Ok(entry.is_some_and(|entry| entry.meta.is_final))
+        };
+        Ok(!self.is_live_in(output.nearer, put.key)? || is_final()?)
+    }
+
+    /// True if `output` does not have the key of `put` yet.
+    fn is_new(&self, output: &Output<'_>, put: &Put<'_>) -> Result<bool, ReadError> {
+        Ok(!self.is_live_in(output.layers, put.key)?)
+    }
+
+    fn is_live_in(&self, layers: &[NamespacePath], key: &ConfigKey) -> Result<bool, ReadError> {
+        for layer in layers {
+            if self.view.live(layer, key)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn note(&mut self, output: &Output<'_>, put: &Put<'a>, problem: String) {
+        self.found.entry((put.key, problem)).or_default().push(output.name());
+    }
+}
+
+fn collision(one: &ConfigKey, other: &ConfigKey, name: &str) -> String {
+    let error = RenderError::collision(one, other, name);
+    format!("{error}, so {} cannot be rendered", error.key())
+}
+
+fn common_prefix<'k>(one: &'k str, other: &'k str) -> &'k str {
+    let same = one.bytes().zip(other.bytes()).take_while(|(one, other)| one == other);
+    &one[..same.count()]
+}
