@@ -31,7 +31,7 @@ const CONFLICT: [&str; 3] = [
 ];
 
 /// Files that tools write and that name registries by their nature.
-const GENERATED: [&str; 2] = ["Cargo.lock", "go.sum"];
+const GENERATED: [&str; 3] = ["Cargo.lock", "go.sum", "package-lock.json"];
 
 /// The built console, which is mostly other people's code.
 const BUNDLE: &str = "node/console/dist/";

@@ -70,6 +70,32 @@ impl Console {
     }
 }
 
+/// Ada applies a `ConfigSet` with the key `owned`.
+fn apply_config_set(terminal: &Terminal) {
+    let set = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "app"},
+        "spec": {"namespaceRef": {"name": "payments"}, "values": {"owned": 1}}});
+    assert_shows(&terminal.shows(&format!("echo '{set}' | kubectl apply -f -")), 0, &[]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Node.js and Chromium; make test runs it"]
+async fn two_people_review_in_a_browser() {
+    let cluster = Cluster::serving().await;
+    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    apply_config_set(&terminal);
+    // Both are publishers, so only the four-eyes rule refuses a self-approval.
+    let first = Console::start(&terminal, "cleo").await;
+    let second = Console::start(&terminal, "bob").await;
+    let status = tokio::process::Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/console"))
+        .arg("test-kubectl")
+        .env("CONFMAN_UI_ADA", &first.link)
+        .env("CONFMAN_UI_BOB", &second.link)
+        .env("CONFMAN_UI_NAMESPACE", NAMESPACE)
+        .status()
+        .await;
+    assert!(status.expect("the script runs").success());
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
     let cluster = Cluster::serving().await;
@@ -124,15 +150,13 @@ async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
         "Published"
     );
 
-    let apply = "echo '{apiVersion: confman.io/v1alpha1, kind: ConfigSet, metadata: {name: app}, \
-        spec: {namespaceRef: {name: payments}, values: {c: 1}}}' | sed '1i ---' | kubectl apply -f -";
-    assert_shows(&terminal.shows(apply), 0, &[]);
+    apply_config_set(&terminal);
     let sets = ada
         .call("/ui/config-sets?namespace=%2Fteams%2Fpayments", None, 200)
         .await;
     let kubernetes_namespace = &cluster.world.namespace;
     assert_eq!(
         sets["items"],
-        json!([{"kubernetesNamespace": kubernetes_namespace, "name": "app", "keys": ["c"]}])
+        json!([{"kubernetesNamespace": kubernetes_namespace, "name": "app", "keys": ["owned"]}])
     );
 }
