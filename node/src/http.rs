@@ -92,6 +92,8 @@ pub struct App {
     pub bodies: Shares<Principal>,
     /// Exports and verifications of the audit that may read at once.
     pub audit_walks: Arc<Semaphore>,
+    /// Files that may be parsed at once.
+    pub parses: Arc<Semaphore>,
     /// Set in dev mode only.
     pub sample_users: OnceLock<routes::console::SampleUsers>,
     /// When the node started.

@@ -95,6 +95,28 @@ pub struct KeyChangeBody {
     pub expected_version: Option<u64>,
 }
 
+impl KeyChangeBody {
+    /// Puts `value`, or deletes the key if there is none.
+    pub fn of(key: ConfigKey, value: Option<&ConfigValue>) -> Self {
+        let string_of = |kind| {
+            let value = value.filter(|value| value.value_type() == kind)?;
+            value.json_string().map(String::from)
+        };
+        let json = value.filter(|value| value.json_string().is_none());
+        Self {
+            key,
+            operation: value.map_or(Operation::Delete, |_| Operation::Put),
+            value: json.and_then(|value| RawValue::from_string(value.to_json_text()).ok()),
+            text: string_of(ValueType::String),
+            binary: string_of(ValueType::Binary),
+            secret_ref: string_of(ValueType::SecretRef),
+            draft: None,
+            to_version: None,
+            expected_version: None,
+        }
+    }
+}
+
 pub(crate) fn put() -> Operation {
     Operation::Put
 }

@@ -20,6 +20,7 @@ pub mod listen;
 pub mod listing;
 pub mod namespaces;
 pub mod openapi;
+pub mod parse;
 pub mod problem;
 pub mod projection;
 pub mod publish_request;

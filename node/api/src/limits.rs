@@ -84,6 +84,11 @@ limits! {
     AUDIT_VERIFY = "audit-verify", 100_000, "events", "Most audit events walked by one call of `audit:verify`.";
     AUDIT_WALKS = "audit-walks", 4, "walks", "Exports and verifications of a node that read at once; others wait.";
     AUDIT_LINE = "audit-line", 1024 * 1024, "bytes", "Longest line of an audit export that is verified.";
+    IMPORT_FILE = "import-file", 2 * 1024 * 1024, "bytes", "Largest file that `kubectl confman import` or `POST /parse` reads.";
+    IMPORT_DEPTH = "import-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of such a file.";
+    IMPORT_VALUES = "import-values", 200_000, "values", "Most values in such a file, nested ones included.";
+    IMPORT_ALIASES = "import-aliases", 4 * 1024 * 1024, "bytes", "Most bytes that its YAML anchors and aliases copy; each value counts 32 besides its text.";
+    PARSES = "parses", 2, "files", "Files that a node parses at once; others wait up to 3 seconds.";
     API_KEY = "api-key", 256, "bytes", "Longest API key.";
     API_KEYS = "api-keys", 10_000, "keys", "Most API keys that a node takes from its files.";
     TOKEN = "token", 14 * 1024, "bytes", "Longest bearer token.";

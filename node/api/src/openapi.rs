@@ -120,6 +120,10 @@ fn request_body(body: Body) -> Option<RequestBody> {
         Body::None => return None,
         Body::Json(schemas) => json(schemas, Required::True).build(),
         Body::Optional(schema) => json(&[schema], Required::False).build(),
+        Body::File => RequestBodyBuilder::new()
+            .content("application/octet-stream", text_content())
+            .required(Some(Required::True))
+            .build(),
         Body::Value => json(&[], Required::True)
             .content("text/plain", text_content())
             .content("application/octet-stream", text_content())

@@ -12,7 +12,7 @@ use self::operation::{
 };
 pub use self::parameters::Parameter;
 use self::parameters::{
-    BY_STATE, DRY_RUN, LIST_REQUESTS, NONE, OF_OBJECT, PAGED, PROJECTION, READ_AUDIT, READ_CONFIG, READ_HISTORY,
+    BY_STATE, DRY_RUN, LIST_REQUESTS, NONE, OF_OBJECT, PAGED, PARSE, PROJECTION, READ_AUDIT, READ_CONFIG, READ_HISTORY,
     READ_ONE, READ_SCHEMA, READ_VIEW, READY, STANDING, SUBMIT, VERIFY_AUDIT, WATCH, WRITE_VALUE,
 };
 
@@ -185,6 +185,9 @@ routes! {
         "Decides: the action is `approve`, `reject`, `withdraw` or `publish`", NONE,
         headers: IDEMPOTENT, body: Body::Optional("DecisionBody"),
         success: Success::Json("the request", &["PublishRequestView"]);
+    Parse: Public Post "/api/v1/parse", Known,
+        "Parses a configuration file into the changes of a change set, and stores nothing", PARSE,
+        body: Body::File, success: Success::Json("its keys, or messages that say why it has none", &["ParsedView"]);
     RollBack: Public Post "/api/v1/rollback/{*path}", Known,
         "Goes back to an earlier version: at once, or by a publish request where the namespace says so", NONE,
         headers: IDEMPOTENT, body: Body::Json(&["RollbackBody"]),

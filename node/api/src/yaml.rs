@@ -17,13 +17,29 @@ const WIDEST_INDENT: usize = 16;
 
 /// The YAML of JSON text. None if `json` is not JSON.
 pub fn of_json(json: &str) -> Option<String> {
+    write(json, Multiline::Quoted)
+}
+
+/// Like [`of_json`], with text of several lines as block scalars, so that a diff of two files shows the changed line.
+pub fn with_block_scalars(json: &str) -> Option<String> {
+    write(json, Multiline::Block)
+}
+
+/// How text with line breaks is written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Multiline {
+    Quoted,
+    Block,
+}
+
+fn write(json: &str, multiline: Multiline) -> Option<String> {
     let json = Json::parse(json)?;
     let mut out = String::with_capacity(json.text.len() + 64);
     if is_inline(&json) {
         write_inline(&json, &mut out);
         out.push('\n');
     } else {
-        write_block(&json, 0, &mut out);
+        write_block(&json, 0, multiline, &mut out);
     }
     Some(out)
 }
@@ -47,13 +63,13 @@ fn write_inline(json: &Json<'_>, out: &mut String) {
 }
 
 /// Writes an array or object that is not empty, its first line at the present place, the others indented.
-fn write_block(json: &Json<'_>, indent: usize, out: &mut String) {
+fn write_block(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
     match &json.node {
         JsonNode::Array(items) => {
             for (position, item) in items.iter().enumerate() {
                 begin_line(position, indent, out);
                 out.push_str("- ");
-                write_child(item, indent, out);
+                write_child(item, indent, multiline, out);
             }
         }
         JsonNode::Object(members) => {
@@ -67,10 +83,10 @@ fn write_block(json: &Json<'_>, indent: usize, out: &mut String) {
                     out.push('\n');
                     begin_line(1, indent, out);
                     out.push_str(": ");
-                    write_child(value, indent, out);
+                    write_child(value, indent, multiline, out);
                 } else {
                     out.push_str(&written);
-                    write_member(value, indent, out);
+                    write_member(value, indent, multiline, out);
                 }
             }
         }
@@ -117,25 +133,51 @@ fn write_flow(json: &Json<'_>, out: &mut String) {
 }
 
 /// Behind `- ` or `: `, two columns in.
-fn write_child(json: &Json<'_>, indent: usize, out: &mut String) {
-    if is_inline(json) || indent >= WIDEST_INDENT {
+fn write_child(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
+    if let Some(text) = block_text(json, multiline) {
+        write_block_scalar(text, indent + 2, out);
+    } else if is_inline(json) || indent >= WIDEST_INDENT {
         write_flow(json, out);
         out.push('\n');
     } else {
-        write_block(json, indent + 2, out);
+        write_block(json, indent + 2, multiline, out);
     }
 }
 
 /// Behind a name.
-fn write_member(json: &Json<'_>, indent: usize, out: &mut String) {
-    if is_inline(json) || indent >= WIDEST_INDENT {
+fn write_member(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
+    if let Some(text) = block_text(json, multiline) {
+        out.push_str(": ");
+        write_block_scalar(text, indent + 2, out);
+    } else if is_inline(json) || indent >= WIDEST_INDENT {
         out.push_str(": ");
         write_flow(json, out);
         out.push('\n');
     } else {
         out.push_str(":\n");
         begin_line(1, indent + 2, out);
-        write_block(json, indent + 2, out);
+        write_block(json, indent + 2, multiline, out);
+    }
+}
+
+/// The text of `json` if it is written as a block scalar, which has no escapes.
+fn block_text<'j>(json: &'j Json<'_>, multiline: Multiline) -> Option<&'j str> {
+    let JsonNode::Text(text) = &json.node else {
+        return None;
+    };
+    let is_literal = |character| matches!(character, '\n' | '\t') || is_printable(character);
+    let fits = multiline == Multiline::Block && text.contains('\n') && !text.trim().is_empty();
+    (fits && text.chars().all(is_literal)).then_some(text)
+}
+
+fn write_block_scalar(text: &str, indent: usize, out: &mut String) {
+    let body = text.strip_suffix('\n');
+    let indentation = if text.starts_with([' ', '\t', '\n']) { "2" } else { "" };
+    let chomping = body.map_or("-", |body| if body.ends_with('\n') { "+" } else { "" });
+    out.extend(["|", indentation, chomping, "\n"]);
+    for line in body.unwrap_or(text).split('\n') {
+        out.extend(std::iter::repeat_n(' ', if line.is_empty() { 0 } else { indent }));
+        out.extend([line, "\n"]);
     }
 }
 

@@ -57,6 +57,26 @@ pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Decoded<'b>,
     })
 }
 
+/// The charset of bytes that seem to be text in another encoding than UTF-8.
+pub fn guess_charset(bytes: &[u8]) -> Option<&'static str> {
+    let zeros = |parity| bytes.iter().skip(parity).step_by(2).filter(|byte| **byte == 0).count();
+    let is_mostly_zero = |parity| zeros(parity) * 4 > bytes.len();
+    // A file that also has UTF-8 sequences is damaged UTF-8.
+    let is_latin1 = || !bytes.is_ascii() && bytes.utf8_chunks().all(|chunk| chunk.valid().is_ascii());
+    let charset = match bytes {
+        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => "UTF-32",
+        [0xff, 0xfe, ..] => "UTF-16LE",
+        [0xfe, 0xff, ..] => "UTF-16BE",
+        _ if is_mostly_zero(1) => "UTF-16LE",
+        _ if is_mostly_zero(0) => "UTF-16BE",
+        _ if is_latin1() => "Latin-1",
+        _ => return None,
+    };
+    let is_binary = |character: char| character.is_control() && !character.is_whitespace();
+    let text = decode(bytes, Some(charset)).ok()?.text;
+    (!text.contains(is_binary)).then_some(charset)
+}
+
 fn labelled(label: &str, bytes: &[u8]) -> Result<&'static Encoding, DecodeError> {
     match label.trim().to_ascii_lowercase().as_str() {
         // Senders that say ASCII and send more mean UTF-8.

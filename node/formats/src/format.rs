@@ -1,12 +1,7 @@
 //! File formats, and which one a file name stands for.
 
-use serde::{Deserialize, Serialize};
-
 /// A format of configuration files.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::Display, strum::EnumString, strum::VariantNames,
-)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumString, strum::VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Format {
     /// `NAME=value` lines.
@@ -23,11 +18,37 @@ pub enum Format {
     Ini,
     /// The output of `consul kv export`.
     Consul,
+    /// The manifest of a `ConfigMap`.
+    ConfigMap,
     /// Not parsed: the whole file is the value of one key.
     Raw,
 }
 
+/// The last part of a path, on any system.
+pub(crate) fn base_name(path: &str) -> &str {
+    path.rsplit(['/', '\\']).next().unwrap_or(path)
+}
+
 impl Format {
+    /// The format that a file name stands for, also with a suffix: `.env.local`, `APP.JSON`, `app.yml.dist`.
+    pub fn of_file(path: &str) -> Option<Self> {
+        let name = base_name(path);
+        let ends = name.rmatch_indices('.').map(|(at, _)| at);
+        let mut names = std::iter::once(name).chain(ends.map(|end| &name[..end]));
+        let is_dotenv = ["env.", ".env-", ".env_"].iter().any(|start| name.starts_with(start));
+        names.find_map(Self::of_extension).or(is_dotenv.then_some(Self::Dotenv))
+    }
+
+    /// Whether it has numbers and booleans. All values of the others are text.
+    pub fn is_typed(self) -> bool {
+        matches!(self, Self::Json | Self::Yaml | Self::Toml)
+    }
+
+    /// Whether it has objects inside objects.
+    pub fn is_nested(self) -> bool {
+        self.is_typed() || self == Self::Ini
+    }
+
     /// The format that the last extension of `file_name` stands for, in any case.
     pub(crate) fn of_extension(file_name: &str) -> Option<Self> {
         match file_name.rsplit_once('.')?.1.to_ascii_lowercase().as_str() {
@@ -36,7 +57,7 @@ impl Format {
             "json" | "jsonc" => Some(Self::Json),
             "yaml" | "yml" => Some(Self::Yaml),
             "toml" => Some(Self::Toml),
-            "ini" => Some(Self::Ini),
+            "ini" | "cnf" => Some(Self::Ini),
             _ => None,
         }
     }

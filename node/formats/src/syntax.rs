@@ -36,7 +36,8 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
             .ok_or_else(|| SyntaxError::new(1, "there is no JSON value")),
         Some(Format::Yaml) => yaml(text).try_for_each(|event| event.map(drop)),
         Some(Format::Toml) => toml(text).map(drop),
-        Some(Format::Dotenv | Format::Properties | Format::Ini | Format::Consul | Format::Raw) | None => Ok(()),
+        Some(Format::Dotenv | Format::Properties | Format::Ini | Format::Consul | Format::ConfigMap | Format::Raw)
+        | None => Ok(()),
     }
 }
 

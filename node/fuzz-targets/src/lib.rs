@@ -14,6 +14,8 @@ use confman_core::proposal::Command;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, MAX_VIOLATIONS, Violation};
 use confman_core::value::{ConfigValue, canonical_json_text};
 use confman_core::webhook::WebhookUrl;
+use confman_formats::options::{Credentials, Duplicates, Numbers, Options};
+use confman_formats::{Format, Source, import};
 use confman_schema::{CompiledSchema, Held, Holding, NamespaceObject};
 
 /// A target: its name and its body.
@@ -26,6 +28,7 @@ pub const ALL: &[Target] = &[
     ("command", command),
     ("cursor", cursor),
     ("diff", diff),
+    ("file", file),
     ("idempotency_key", idempotency_key),
     ("path", path),
     ("schema", schema),
@@ -74,6 +77,41 @@ pub fn body(bytes: &[u8]) {
         assert_eq!(again.as_ref(), Ok(&value));
         let stored = ConfigValue::from_stored(value.value_type(), value.canonical_bytes().to_vec());
         assert_eq!(stored.map(|stored| stored.digest()), Ok(value.digest()));
+    }
+}
+
+/// A file in every format: it gives keys or a message, and if it is UTF-8, a byte-order mark or UTF-16 changes nothing.
+pub fn file(bytes: &[u8]) {
+    use Format::{Dotenv, Ini, Json, Properties, Toml, Yaml};
+    let plain = Some(text(bytes)).filter(|text| !text.is_empty() && !text.contains(['\0', '\u{feff}']));
+    let utf16 = plain.map(|text| {
+        format!("\u{feff}{text}")
+            .encode_utf16()
+            .flat_map(u16::to_be_bytes)
+            .collect::<Vec<_>>()
+    });
+    for format in [Dotenv, Properties, Ini, Json, Yaml, Toml] {
+        let options = Options {
+            format: Some(format),
+            flatten: Some(".".to_owned()),
+            duplicates: Some(Duplicates::Last),
+            numbers: Some(Numbers::Text),
+            credentials: Some(Credentials::Allow),
+            ..Options::default()
+        };
+        let read = |bytes, options: &Options| {
+            let (name, key) = ("file", None);
+            import(&[Source { name, bytes, key }], options)
+        };
+        let imported = read(bytes, &options);
+        assert!(!imported.entries.is_empty() || !imported.messages.is_empty());
+        assert!(imported.entries.is_empty() || !imported.has_errors());
+        let mut lines = imported.messages.iter().filter_map(|message| message.line);
+        assert!(lines.all(|line| line <= bytes.len() + 1));
+        if let Some(utf16) = &utf16 {
+            let charset = Some("utf-16".to_owned());
+            assert_eq!(read(utf16, &Options { charset, ..options }), imported);
+        }
     }
 }
 

@@ -25,7 +25,7 @@ use super::middleware::observe::Observed;
 use super::response::reply;
 use super::routes::{
     admin, audit, backups, config, console, drafts, effective, health, history, identity, internal, keys, namespaces,
-    poll, projection, publish_requests, rollback, schemas, stamp_keys, watch, whoami,
+    parse, poll, projection, publish_requests, rollback, schemas, stamp_keys, watch, whoami,
 };
 use super::{App, SharedApp};
 use crate::net::remote::RemoteAddress;
@@ -233,6 +233,7 @@ async fn dispatch(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
         RouteId::ListPublishRequests => publish_requests::list::read(app, call).await,
         RouteId::OpenPublishRequest => publish_requests::open::open(app, call, body).await,
         RouteId::DecidePublishRequest => publish_requests::decide::decide(app, call, body).await,
+        RouteId::Parse => parse::parse(app, call, body).await,
         RouteId::RollBack => rollback::roll_back(app, call, body).await,
         RouteId::AdminRollBack => rollback::roll_back_named(app, call, body).await,
         RouteId::ListNamespaces => namespaces::list(app, call).await,

@@ -14,6 +14,7 @@ pub mod identity;
 pub mod internal;
 pub mod keys;
 pub mod namespaces;
+pub mod parse;
 pub mod poll;
 pub mod projection;
 pub mod publish_requests;

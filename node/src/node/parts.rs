@@ -137,6 +137,7 @@ impl Parts {
             public_places: Places::new(),
             internal_places: Places::new(),
             bodies: Shares::new(limits::BODIES.value),
+            parses: Arc::new(Semaphore::new(limits::PARSES.value)),
             audit_walks: Arc::new(Semaphore::new(limits::AUDIT_WALKS.value)),
             sample_users: std::sync::OnceLock::new(),
             started: Instant::now(),

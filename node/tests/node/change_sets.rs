@@ -273,3 +273,31 @@ async fn an_open_request_says_what_the_caller_may_not_do() {
         json!({"kubernetes": false, "http": true})
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_parsed_file_is_a_change_set_once_its_messages_are_settled() {
+    let team = Team::start(json!({})).await;
+    let parse = |query: &str| {
+        let call = team
+            .ada
+            .call(reqwest::Method::POST, &format!("/parse?fileName=db.yaml{query}"));
+        call.body("application/octet-stream", "db:\n  port: 5432\n  version: 16.10\n")
+    };
+    let asked = parse("&flatten=_").await.json();
+    assert_eq!(asked["changes"], json!([]));
+    let message = &asked["messages"][0];
+    assert_eq!(
+        json!([
+            message["severity"],
+            message["line"],
+            message["key"],
+            message["options"][0]["name"]
+        ]),
+        json!(["error", 3, "db_version", "numbers"])
+    );
+    parse("&numbers=maybe").await.assert_field("numbers");
+
+    let parsed = parse("&flatten=_&numbers=text").await.json();
+    team.publish(json!({"changes": parsed["changes"]})).await;
+    assert_eq!(team.dotenv().await, "db_port=5432\ndb_version=16.10\n");
+}

@@ -106,8 +106,8 @@ fn body(route: &Route) -> &'static str {
 )]
 fn without_role(route: &Route) -> u16 {
     match route.id {
-        // They list what the caller may read: nothing.
-        RouteId::Whoami | RouteId::ListNamespaces | RouteId::ListPublishRequests => 200,
+        // They list what the caller may read: nothing. Parsing reads no state.
+        RouteId::Parse | RouteId::Whoami | RouteId::ListNamespaces | RouteId::ListPublishRequests => 200,
         _ => 404,
     }
 }
@@ -162,6 +162,7 @@ fn with_viewers_role(route: &Route) -> u16 {
         | RouteId::Audit
         | RouteId::AdminAudit
         | RouteId::Watch
+        | RouteId::Parse
         | RouteId::Whoami
         | RouteId::OpenApi
         | RouteId::Health

@@ -29,6 +29,7 @@ use crate::namespaces::{
     CreateNamespaceBody, EffectiveSettingsView, NamespaceView, NamespaceWrittenView, PendingView, RolesView,
     SchemaBindingView, WorkflowView,
 };
+use crate::parse::{ParseMessageView, ParseOptionView, ParsedView};
 use crate::problem::Problem;
 use crate::publish_request::{
     DecisionBody, ImpactView, NamedRollbackBody, ObjectView, OpenRequestBody, PublishRequestItem, PublishRequestView,
@@ -65,6 +66,9 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<RollbackBody>()
         .schema_from::<NamedRollbackBody>()
         .schema_from::<MetaPatch>()
+        .schema_from::<ParsedView>()
+        .schema_from::<ParseMessageView>()
+        .schema_from::<ParseOptionView>()
         .schema_from::<DraftView>()
         .schema_from::<DraftWrittenView>()
         .schema_from::<NamespaceView>()

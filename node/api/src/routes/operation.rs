@@ -35,6 +35,8 @@ pub(crate) enum Body {
     Optional(&'static str),
     /// A value as JSON, text or bytes.
     Value,
+    /// The bytes of a file.
+    File,
 }
 
 /// A successful response; the status is 200 unless the name says otherwise.

@@ -124,6 +124,60 @@ pub(super) const SUBMIT: &[Parameter] = &[Parameter {
     name: "dryRun",
     about: "true validates the request and returns it with status 200 and its `review`, without submitting it",
 }];
+pub(super) const PARSE: &[Parameter] = &[
+    Parameter {
+        name: "fileName",
+        about: "name of the file, which tells its format",
+    },
+    Parameter {
+        name: "format",
+        about: "dotenv, properties, json, yaml, toml, ini, consul, configmap, or raw: the whole file as one key",
+    },
+    Parameter {
+        name: "charset",
+        about: "encoding of a file without a byte-order mark",
+    },
+    Parameter {
+        name: "document",
+        about: "the documents to merge, from 1, such as 1,3",
+    },
+    Parameter {
+        name: "key",
+        about: "make the whole file the value of this key",
+    },
+    Parameter {
+        name: "flatten",
+        about: "separator that joins nested names",
+    },
+    Parameter {
+        name: "arrays",
+        about: "with flatten: keep (default), brackets or index",
+    },
+    Parameter {
+        name: "prefix",
+        about: "the Consul folder to read",
+    },
+    Parameter {
+        name: "duplicates",
+        about: "first or last: which value of a repeated name counts",
+    },
+    Parameter {
+        name: "numbers",
+        about: "text or number: what 1.10 is",
+    },
+    Parameter {
+        name: "booleans",
+        about: "text or boolean: what yes and off are in YAML",
+    },
+    Parameter {
+        name: "quotes",
+        about: "keep or strip: quotes and trailing comments in INI, dotenv and properties values",
+    },
+    Parameter {
+        name: "credentials",
+        about: "allow or skip: values that look like credentials",
+    },
+];
 pub(super) const WATCH: &[Parameter] = &[
     Parameter {
         name: "recursive",

@@ -1,0 +1,91 @@
+//! Keys to a file: the inverse of an import.
+
+mod ini;
+mod toml;
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use confman_core::ids::ConfigKey;
+use confman_core::value::{ConfigValue, ValueType};
+use serde_json::{Map, Value, json};
+
+pub use self::ini::to_ini;
+pub use self::toml::to_toml;
+use crate::flatten::Flattening;
+use crate::read::consul::folder_of;
+use crate::write::flat;
+
+/// Keys and their values.
+pub type Values = BTreeMap<ConfigKey, ConfigValue>;
+
+/// Why a format cannot hold a value.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{key}: {reason}")]
+pub struct ExportError {
+    /// The key or member.
+    pub key: String,
+    /// What the format lacks.
+    pub reason: &'static str,
+}
+
+impl ExportError {
+    fn new(key: &str, reason: &'static str) -> Self {
+        let key = key.to_owned();
+        Self { key, reason }
+    }
+}
+
+/// A value as JSON; binary is a base64 string.
+pub fn to_json(value: &ConfigValue) -> Value {
+    let text = value.to_json_text();
+    // Canonical JSON always parses.
+    serde_json::from_str(&text).unwrap_or(Value::String(text))
+}
+
+/// One object with a member for each key, nested again if `flattening` is given.
+pub fn to_document(values: &Values, flattening: Option<Flattening<'_>>) -> Result<Map<String, Value>, ExportError> {
+    let flat = values.iter().map(|(key, value)| (key.to_string(), to_json(value)));
+    match flattening {
+        None => Ok(flat.collect()),
+        Some(flattening) => flattening
+            .nest(&flat.collect())
+            .map_err(|key| ExportError::new(&key, "it has both a value and keys below it, so it cannot be nested")),
+    }
+}
+
+/// The input of `consul kv import`, with keys below the folder `prefix`. A `separator` in a key starts a subfolder.
+pub fn to_consul(values: &Values, prefix: &str, separator: Option<&str>) -> Value {
+    let folder = folder_of(prefix);
+    let entries = values.iter().map(|(key, value)| {
+        let name = separator.map_or_else(|| key.to_string(), |separator| key.as_str().replace(separator, "/"));
+        json!({"key": format!("{folder}{name}"), "flags": 0, "value": STANDARD.encode(value.canonical_bytes())})
+    });
+    entries.collect()
+}
+
+/// The manifest of a `ConfigMap` with an entry for each key.
+pub fn to_config_map(values: &Values, name: &str) -> Result<Value, ExportError> {
+    let mut manifest = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}});
+    for (key, value) in values {
+        let key = key.as_str();
+        if key.starts_with("..")
+            || !key
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
+        {
+            return Err(ExportError::new(
+                key,
+                "a ConfigMap key has only letters, digits, -, _ and .",
+            ));
+        }
+        let field = if value.value_type() == ValueType::Binary {
+            "binaryData"
+        } else {
+            "data"
+        };
+        manifest[field][key] = flat(value).into();
+    }
+    Ok(manifest)
+}

@@ -1,0 +1,135 @@
+//! Nested members as keys with joined names, and back.
+
+use confman_core::ids::ConfigKey;
+use serde_json::{Map, Value as Json};
+
+use crate::limits;
+use crate::message::Message;
+use crate::options::Arrays;
+use crate::tree::{Members, Node, Value};
+
+/// How names are joined.
+#[derive(Clone, Copy, Debug)]
+pub struct Flattening<'a> {
+    /// What stands between two names.
+    pub separator: &'a str,
+    /// What happens to arrays.
+    pub arrays: Arrays,
+}
+
+impl Flattening<'_> {
+    /// One member for each leaf; empty objects, empty arrays and nulls are leaves. Also a message if nesting the names again
+    /// would give another document.
+    pub(crate) fn flatten(self, members: Members) -> (Members, Option<Message>) {
+        let (mut flat, mut message) = (Members::new(), None);
+        for (name, node) in members {
+            self.check(&name, node.line, &mut message);
+            self.add(name, node, &mut flat, &mut message);
+        }
+        (flat, message)
+    }
+
+    fn check(self, name: &str, line: usize, message: &mut Option<Message>) {
+        if message.is_none() && format!("{name}{}", self.separator).find(self.separator) != Some(name.len()) {
+            let text = "a name contains the separator, so a nested export splits it";
+            *message = Some(
+                Message::note(text)
+                    .at(line)
+                    .of(name)
+                    .ask("flatten", "chooses another separator"),
+            );
+        }
+    }
+
+    fn add(self, name: String, node: Node, flat: &mut Members, message: &mut Option<Message>) {
+        // The import is refused then, so the rest is not worth making.
+        let is_within_limits = name.len() <= ConfigKey::MAX_BYTES && flat.len() <= limits::KEYS;
+        let (separator, Node { line, value }) = (self.separator, node);
+        match value {
+            Value::Map(members) if is_within_limits && !members.is_empty() => {
+                for (inner, member) in members {
+                    self.check(&inner, member.line, message);
+                    self.add(format!("{name}{separator}{inner}"), member, flat, message);
+                }
+            }
+            Value::List(items) if is_within_limits && !items.is_empty() && self.arrays != Arrays::Keep => {
+                for (index, item) in items.into_iter().enumerate() {
+                    let joined = match self.arrays {
+                        Arrays::Brackets => format!("{name}[{index}]"),
+                        Arrays::Index | Arrays::Keep => format!("{name}{separator}{index}"),
+                    };
+                    self.add(joined, item, flat, message);
+                }
+            }
+            leaf @ (Value::Null
+            | Value::Bool(_)
+            | Value::Number(_)
+            | Value::Text(_)
+            | Value::Switch(..)
+            | Value::Date(_)
+            | Value::Bytes(_)
+            | Value::List(_)
+            | Value::Map(_)) => flat.push((name, Node::new(line, leaf))),
+        }
+    }
+
+    /// The inverse of flattening. Fails with a key that has both a value and keys below it.
+    pub(crate) fn nest(self, flat: &Map<String, Json>) -> Result<Map<String, Json>, String> {
+        let paths = flat.iter().map(|(key, value)| (key.as_str(), self.split(key), value));
+        self.group(paths.collect(), 0)
+    }
+
+    fn split(self, key: &str) -> Vec<&str> {
+        let mut path = Vec::new();
+        for mut name in key.split(self.separator) {
+            let at = path.len();
+            while let Some(open) = name
+                .rfind('[')
+                .filter(|open| self.arrays == Arrays::Brackets && *open > 0)
+                && self.index(&name[open..]).is_some()
+            {
+                path.insert(at, &name[open..]);
+                name = &name[..open];
+            }
+            path.insert(at, name);
+        }
+        path
+    }
+
+    fn index(self, name: &str) -> Option<usize> {
+        let digits = match self.arrays {
+            Arrays::Keep => return None,
+            Arrays::Brackets => name.strip_prefix('[')?.strip_suffix(']')?,
+            Arrays::Index => name,
+        };
+        digits.parse().ok().filter(|index: &usize| index.to_string() == digits)
+    }
+
+    fn group(self, mut leaves: Vec<Leaf<'_>>, depth: usize) -> Result<Map<String, Json>, String> {
+        leaves.sort_by(|one, other| one.1[depth..].cmp(&other.1[depth..]));
+        let mut members = Map::new();
+        for group in leaves.chunk_by(|one, other| one.1[depth] == other.1[depth]) {
+            let (key, path, value) = &group[0];
+            let value = match (path.len() == depth + 1, group.len()) {
+                (true, 1) => (*value).clone(),
+                (true, _) => return Err((*key).to_owned()),
+                (false, _) => self.array_or_object(self.group(group.to_vec(), depth + 1)?),
+            };
+            members.insert(path[depth].to_owned(), value);
+        }
+        Ok(members)
+    }
+
+    fn array_or_object(self, members: Map<String, Json>) -> Json {
+        let is_item = |name: &String| self.index(name).is_some_and(|index| index < members.len());
+        if !members.keys().all(is_item) {
+            return Json::Object(members);
+        }
+        let mut items: Vec<_> = members.into_iter().collect();
+        items.sort_by_key(|(name, _)| self.index(name));
+        items.into_iter().map(|(_, item)| item).collect()
+    }
+}
+
+/// A key, the names that it joins, and its value.
+type Leaf<'a> = (&'a str, Vec<&'a str>, &'a Json);

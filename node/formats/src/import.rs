@@ -1,0 +1,171 @@
+//! Files to the keys of one change set.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_core::ids::ConfigKey;
+use confman_core::value::ConfigValue;
+
+use crate::credentials;
+use crate::format::Format;
+use crate::limits;
+use crate::message::{Message, Report, Severity};
+use crate::options::{Credentials, Options};
+use crate::parse::{Source, parse};
+use crate::resolve::{Resolver, replaces};
+use crate::tree::{Node, Value};
+
+/// The value of an imported key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// The value.
+    pub value: ConfigValue,
+    /// The format that it was read from.
+    pub format: Format,
+    /// Whether it looks like a credential.
+    pub is_credential: bool,
+}
+
+/// The result of an import.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Imported {
+    /// The keys; none if there is an error.
+    pub entries: BTreeMap<ConfigKey, Entry>,
+    /// The keys that were left out as credentials.
+    pub skipped: BTreeSet<ConfigKey>,
+    /// The format of the last file that could be read.
+    pub format: Option<Format>,
+    /// Notes, warnings and errors, in this order.
+    pub messages: Vec<Message>,
+}
+
+impl Imported {
+    /// Whether nothing can be imported.
+    pub fn has_errors(&self) -> bool {
+        self.messages.iter().any(|message| message.severity == Severity::Error)
+    }
+}
+
+/// Reads `sources`. Time and memory are bounded by [`limits`].
+pub fn import(sources: &[Source<'_>], options: &Options) -> Imported {
+    let mut importer = Importer {
+        options,
+        report: Report::default(),
+        imported: Imported::default(),
+        places: BTreeMap::new(),
+    };
+    for source in sources {
+        source.name.clone_into(&mut importer.report.file);
+        if let Err(message) = importer.add_source(source) {
+            importer.report.add(message);
+        }
+    }
+    let Importer {
+        report, mut imported, ..
+    } = importer;
+    if report.has_errors() {
+        imported.entries.clear();
+    }
+    imported.entries.retain(|key, _| !imported.skipped.contains(key));
+    imported.messages = report.finish();
+    imported
+}
+
+struct Importer<'a> {
+    options: &'a Options,
+    report: Report,
+    imported: Imported,
+    /// Where each key was found.
+    places: BTreeMap<ConfigKey, String>,
+}
+
+impl Importer<'_> {
+    fn add_source(&mut self, source: &Source<'_>) -> Result<(), Message> {
+        let (format, members) = parse(source, self.options, &mut self.report)?;
+        self.imported.format = Some(format);
+        if members.is_empty() {
+            self.report.add(Message::warning("the file has no keys"));
+        }
+        let too_many = || {
+            let text = format!("there are more than {} keys, the limit of one request", limits::KEYS);
+            Message::error(text).or_raw()
+        };
+        if members.len() > limits::KEYS {
+            return Err(too_many());
+        }
+        for (name, node) in members {
+            if let Err(message) = self.add(&name, &node, format) {
+                self.report.add(message.at(node.line).of(&name));
+            }
+            if self.imported.entries.len() + self.imported.skipped.len() > limits::KEYS {
+                return Err(too_many());
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, name: &str, node: &Node, format: Format) -> Result<(), Message> {
+        let key = ConfigKey::parse(name).map_err(|error| {
+            let message = Message::error(format!("this name cannot be a key: {error}"));
+            match format {
+                Format::Raw | Format::Consul | Format::ConfigMap => message,
+                Format::Json | Format::Yaml | Format::Toml | Format::Ini | Format::Dotenv | Format::Properties => {
+                    message
+                        .ask("key", "makes the parsed file the value of one key")
+                        .or_raw()
+                }
+            }
+        })?;
+        let credential = credentials::find_in(name, node);
+        match (credential, self.options.credentials) {
+            (None, _) | (_, Some(Credentials::Allow)) => {}
+            (Some(line), Some(Credentials::Skip)) => {
+                let message = Message::warning("left out, because it seems to hold a credential");
+                self.report.add(message.at(line).of(name));
+                self.imported.skipped.insert(key);
+                return Ok(());
+            }
+            (Some(line), None) => {
+                let message =
+                    Message::error("this looks like a credential, which reviewers and the history would show")
+                        .fix("credentials", "skip", "leaves such keys out")
+                        .fix("credentials", "allow", "imports them");
+                let message = if matches!(node.value, Value::Map(_)) {
+                    message.ask("flatten", "makes it a key of its own, to skip only that")
+                } else {
+                    message
+                };
+                self.report.add(message.at(line).of(name));
+            }
+        }
+        let is_credential = credential.is_some();
+        let mut resolver = Resolver {
+            key: name,
+            is_secret: is_credential,
+            options: self.options,
+            report: &mut self.report,
+        };
+        let value = resolver
+            .value(node)
+            .map_err(|error| Message::error(error.to_string()))?;
+        if let (Some(earlier), Some(place)) = (self.imported.entries.get(&key), self.places.get(&key))
+            && (earlier.value == value || !replaces(name, node.line, place, self.options, &mut self.report))
+        {
+            return Ok(());
+        }
+        let place = match node.line {
+            0 => self.report.file.clone(),
+            line => format!("{}:{line}", self.report.file),
+        };
+        self.places.insert(key.clone(), place);
+        let entry = Entry {
+            value,
+            format,
+            is_credential,
+        };
+        self.imported.entries.insert(key, entry);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,216 @@
+//! From the bytes of one file to named values: encoding, format, documents and flattening.
+
+use std::borrow::Cow;
+
+use confman_core::ids::ConfigKey;
+
+use crate::decode::{DecodeError, decode, guess_charset};
+use crate::flatten::Flattening;
+use crate::format::{Format, base_name};
+use crate::limits;
+use crate::message::{Message, Report};
+use crate::options::Options;
+use crate::read::{config_map, consul, dotenv, ini, json, properties, toml, yaml};
+use crate::resolve::{check_order, deduplicate, merge};
+use crate::syntax::{self, check_syntax};
+use crate::tree::{Members, Node, Value};
+
+/// A file to import.
+#[derive(Clone, Copy, Debug)]
+pub struct Source<'a> {
+    /// Its name or path, for the format and for messages.
+    pub name: &'a str,
+    /// Its content.
+    pub bytes: &'a [u8],
+    /// For an entry of a directory or a `ConfigMap`: the key that it becomes whole, unless a format is given.
+    pub key: Option<&'a str>,
+}
+
+/// The format that `source` was read in, and what becomes its keys.
+pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<(Format, Members), Message> {
+    if source.bytes.len() > limits::FILE_BYTES {
+        return Err(Message::error(format!(
+            "the file has more than {} bytes",
+            limits::FILE_BYTES
+        )));
+    }
+    let named = || source.key.map(|_| Format::Raw).or_else(|| Format::of_file(source.name));
+    let format = options.format.or_else(named);
+    if format == Some(Format::Raw) {
+        return Ok((Format::Raw, raw(source, options, report)?));
+    }
+    let text = text(source.bytes, format, options, report)?;
+    let format = format.map_or_else(|| sniff(&text), Ok)?;
+    let Some(mut document) = choose(documents(&text, format, options, report)?, options, report)? else {
+        return Ok((format, Members::new()));
+    };
+    let format = refine(format, &document, options);
+    if format == Format::Consul {
+        return Ok((format, consul::members(&document, options, report)?));
+    }
+    if format == Format::ConfigMap {
+        return Ok((format, config_map::members(&document)?));
+    }
+    if format.is_typed() {
+        report.add_any(check_order(&document));
+    }
+    if let Some(key) = &options.key {
+        document.value = Value::Map(vec![(key.to_string(), document.clone())]);
+    }
+    let Value::Map(members) = document.value else {
+        let message = Message::error("the top level is not an object, so it has no keys").at(document.line);
+        return Err(message.ask("key", "makes it the value of one key").or_raw());
+    };
+    let Some(separator) = options.flatten.as_deref().filter(|_| format.is_nested()) else {
+        return Ok((format, members));
+    };
+    let arrays = options.arrays;
+    let (members, message) = Flattening { separator, arrays }.flatten(members);
+    report.add_any(message);
+    Ok((format, members))
+}
+
+/// The whole file as one member.
+fn raw(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<Members, Message> {
+    let name = options.key.as_ref().map(ConfigKey::as_str).or(source.key);
+    let name = name.or_else(|| Some(base_name(source.name)).filter(|name| !matches!(*name, "" | "-")));
+    let name = name.ok_or_else(|| Message::error("the file has no name").ask("key", "names the key"))?;
+    let is_config = Format::of_file(source.name).or_else(|| Format::of_file(name)).is_some();
+    let value = if options.charset.is_some() {
+        Value::Text(decoded(source.bytes, options.charset.as_deref())?.into_owned())
+    } else {
+        // Other files, such as CSV for Excel, may need their byte-order mark.
+        let unmarked = source.bytes.strip_prefix(b"\xef\xbb\xbf").filter(|_| is_config);
+        Value::of_bytes(unmarked.unwrap_or(source.bytes).to_vec())
+    };
+    if let Value::Text(text) = &value {
+        if let Err(error) = check_syntax(name, text) {
+            let text = format!("the file does not parse: {}", error.message);
+            report.add(Message::warning(text).at(error.line));
+        }
+    } else if let Some(charset) = guess_charset(source.bytes) {
+        let text = format!("the file seems to be {charset} text; it is kept as binary, which reviewers cannot read");
+        report.add(Message::warning(text).fix("charset", charset, "converts it to UTF-8 text"));
+    }
+    Ok(vec![(name.to_owned(), Node::new(0, value))])
+}
+
+fn decoded<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b, str>, Message> {
+    decode(bytes, charset).map(|decoded| decoded.text).map_err(|error| {
+        let message = Message::error(error.to_string()).ask("charset", "names the encoding");
+        match error {
+            DecodeError::UnknownCharset(_) => message,
+            DecodeError::Malformed { line, .. } => message.at(line).or_raw(),
+        }
+    })
+}
+
+/// The text of a file, with LF for line ends.
+fn text(bytes: &[u8], format: Option<Format>, options: &Options, report: &mut Report) -> Result<String, Message> {
+    let guessed = guess_charset(bytes).filter(|_| options.charset.is_none());
+    let text = decoded(bytes, options.charset.as_deref().or(guessed))?;
+    if text.contains('\0') {
+        return Err(Message::error("the file is not text").or_raw());
+    }
+    if guessed == Some("Latin-1") && format != Some(Format::Properties) {
+        let line = text.lines().position(|line| !line.is_ascii()).map_or(0, |at| at + 1);
+        let message = Message::warning("the file is not UTF-8, and is read as Latin-1 (windows-1252)").at(line);
+        report.add(message.ask("charset", "names the encoding"));
+    }
+    // In a dotenv file whose own lines end with LF, a CR between quotes is part of the value.
+    let has_bare_lf = text.matches('\n').count() > text.matches("\r\n").count();
+    if format == Some(Format::Dotenv) && has_bare_lf {
+        return Ok(text.into_owned());
+    }
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+}
+
+/// The format of a file whose name does not tell, where its content leaves no doubt.
+fn sniff(text: &str) -> Result<Format, Message> {
+    let start = text.trim_start();
+    if start.starts_with('{') || (start.starts_with(['[', '/']) && syntax::json(text).is_ok()) {
+        return Ok(Format::Json);
+    }
+    if ["---", "%YAML", "apiVersion:"]
+        .iter()
+        .any(|mark| start.starts_with(mark))
+    {
+        return Ok(Format::Yaml);
+    }
+    let message = Message::error("the file name does not tell the format");
+    Err(message
+        .ask("format", "names it: dotenv, properties, json, yaml, toml or ini")
+        .or_raw())
+}
+
+fn documents(text: &str, format: Format, options: &Options, report: &mut Report) -> Result<Vec<Node>, Message> {
+    let documents = match format {
+        Format::Dotenv => return dotenv::read(text, options.quotes, report).map(|document| vec![document]),
+        Format::Properties => properties::read(text, options.quotes, report),
+        Format::Ini => ini::read(text, options.quotes, report).map(|document| vec![document]),
+        Format::Json | Format::Consul => json::read(text).map(Vec::from_iter),
+        Format::Yaml | Format::ConfigMap => yaml::read(text),
+        Format::Toml => toml::read(text).map(|document| vec![document]),
+        Format::Raw => Ok(Vec::new()),
+    };
+    documents.map_err(|error| Message::from(error).or_raw())
+}
+
+/// The only document, or the chosen ones merged.
+fn choose(documents: Vec<Node>, options: &Options, report: &mut Report) -> Result<Option<Node>, Message> {
+    let mut numbers: Vec<usize> = options.documents.iter().map(|number| number.get()).collect();
+    let count = documents.len();
+    if numbers.is_empty() && count > 1 {
+        let lines: Vec<_> = documents.iter().take(20).map(|it| it.line.to_string()).collect();
+        let text = format!(
+            "the file has {count} documents, which start at lines {}",
+            lines.join(", ")
+        );
+        return Err(Message::error(text)
+            .at(documents[1].line)
+            .or_raw()
+            .fix("document", "1", "imports the first")
+            .fix("document", "1,2", "merges these in order, as Spring does for a profile"));
+    }
+    if numbers.len() > limits::DOCUMENTS {
+        return Err(Message::error(format!(
+            "at most {} documents are merged",
+            limits::DOCUMENTS
+        )));
+    }
+    if numbers.is_empty() {
+        numbers.extend(1..=count);
+    }
+    let mut documents: Vec<_> = documents.into_iter().map(Some).collect();
+    let mut merged: Option<Node> = None;
+    for number in numbers {
+        let missing = || {
+            Message::error(format!(
+                "document {number} is missing or named twice: the file has {count}"
+            ))
+        };
+        let mut document = documents
+            .get_mut(number - 1)
+            .and_then(Option::take)
+            .ok_or_else(missing)?;
+        deduplicate(&mut document, options, report);
+        match &mut merged {
+            Some(base) => merge(base, document),
+            None => merged = Some(document),
+        }
+    }
+    Ok(merged)
+}
+
+/// Recognises Consul exports and Kubernetes manifests, whose own members nobody wants as keys.
+fn refine(format: Format, document: &Node, options: &Options) -> Format {
+    if options.key.is_some() || !matches!(format, Format::Json | Format::Yaml) {
+        format
+    } else if consul::is_export(document) {
+        Format::Consul
+    } else if matches!(config_map::kind(document), Some("ConfigMap" | "Secret")) {
+        Format::ConfigMap
+    } else {
+        format
+    }
+}

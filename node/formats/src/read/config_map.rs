@@ -1,0 +1,42 @@
+//! The manifest of a `ConfigMap`, whose entries are the keys.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use crate::message::Message;
+use crate::tree::{Members, Node, Value};
+
+/// The kind of a manifest of Kubernetes' core API group.
+pub(crate) fn kind(document: &Node) -> Option<&str> {
+    let field = |name| document.member(name)?.value.written();
+    field("kind").filter(|_| field("apiVersion") == Some("v1"))
+}
+
+/// The entries of `data` and `binaryData`.
+pub(crate) fn members(document: &Node) -> Result<Members, Message> {
+    if kind(document) != Some("ConfigMap") {
+        let text = "expected the manifest of one ConfigMap; for a Secret, submit references with --secret-ref";
+        return Err(Message::error(text).at(document.line));
+    }
+    let mut members = Members::new();
+    for field in ["data", "binaryData"] {
+        let Some(Value::Map(entries)) = document.member(field).map(|node| &node.value) else {
+            continue;
+        };
+        for (name, node) in entries {
+            let error = |text| Message::error(text).at(node.line).of(name);
+            let text = node
+                .value
+                .written()
+                .ok_or_else(|| error("the value must be a string"))?;
+            let value = if field == "data" {
+                Value::Text(text.to_owned())
+            } else {
+                let bytes = STANDARD.decode(text.split_whitespace().collect::<String>());
+                Value::Bytes(bytes.map_err(|_| error("the value is not base64"))?)
+            };
+            members.push((name.clone(), Node::new(node.line, value)));
+        }
+    }
+    Ok(members)
+}

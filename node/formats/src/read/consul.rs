@@ -1,0 +1,92 @@
+//! The output of `consul kv export`: a JSON array of keys with values in base64.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use crate::message::{Message, Report, excerpt};
+use crate::options::Options;
+use crate::tree::{Members, Node, Value};
+
+/// Whether `document` has the shape of an export.
+pub(crate) fn is_export(document: &Node) -> bool {
+    let is_entry = |entry: &Node| {
+        ["key", "flags", "value"]
+            .iter()
+            .all(|name| entry.member(name).is_some())
+    };
+    matches!(&document.value, Value::List(entries) if !entries.is_empty() && entries.iter().all(is_entry))
+}
+
+/// The keys below the chosen folder.
+pub(crate) fn members(document: &Node, options: &Options, report: &mut Report) -> Result<Members, Message> {
+    let malformed = |line| Message::error("expected the output of `consul kv export`").at(line);
+    let Value::List(entries) = &document.value else {
+        return Err(malformed(document.line));
+    };
+    let mut keys = Vec::new();
+    for entry in entries {
+        let field = |name| entry.member(name).and_then(|node| node.value.written());
+        let (path, value) = field("key").zip(field("value")).ok_or_else(|| malformed(entry.line))?;
+        let about = |message: Message| message.at(entry.line).of(path);
+        let bytes = STANDARD.decode(value);
+        let bytes = bytes.map_err(|_| about(Message::error("the value is not base64")))?;
+        if field("flags").is_some_and(|flags| flags != "0") {
+            report.add(about(Message::warning("Consul's flags are not kept")));
+        }
+        if !path.ends_with('/') {
+            keys.push((path, Node::new(entry.line, Value::of_bytes(bytes))));
+        } else if !bytes.is_empty() {
+            report.add(about(Message::warning("the value of a folder is left out")));
+        }
+    }
+    let folder = folder(&keys, options, report);
+    let (count, mut members) = (keys.len(), Members::new());
+    for (path, node) in keys {
+        let Some(name) = path.strip_prefix(&folder) else {
+            continue;
+        };
+        if name.contains('/') && options.flatten.is_none() {
+            return Err(
+                Message::error("the key is in a subfolder, and a key name cannot contain /")
+                    .at(node.line)
+                    .of(path)
+                    .fix("flatten", ".", "joins folders with a dot")
+                    .ask("prefix", "imports one folder"),
+            );
+        }
+        members.push((name.replace('/', options.flatten.as_deref().unwrap_or_default()), node));
+    }
+    if members.len() < count {
+        let outside = count - members.len();
+        report.add(Message::note(format!(
+            "keys outside {}, left out: {outside}",
+            excerpt(&folder)
+        )));
+    }
+    Ok(members)
+}
+
+/// The folder that key names are relative to: empty, or with a `/` at its end.
+fn folder(keys: &[(&str, Node)], options: &Options, report: &mut Report) -> String {
+    if let Some(prefix) = &options.prefix {
+        return folder_of(prefix);
+    }
+    let mut paths = keys.iter().map(|(path, _)| *path);
+    let first = paths.next().unwrap_or_default();
+    let shared = |path: &str| first.bytes().zip(path.bytes()).take_while(|(a, b)| a == b).count();
+    let shared = &first.as_bytes()[..paths.map(shared).min().unwrap_or(first.len())];
+    let common = &first[..shared.iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1)];
+    if !common.is_empty() {
+        let text = format!("key names are relative to the folder {}", excerpt(common));
+        report.add(Message::note(text).ask("prefix", "chooses another folder, / for the root"));
+    }
+    common.to_owned()
+}
+
+/// A prefix as the start of Consul keys.
+pub(crate) fn folder_of(prefix: &str) -> String {
+    match prefix.trim_matches('/') {
+        "" => String::new(),
+        folder => format!("{folder}/"),
+    }
+}

@@ -1,0 +1,183 @@
+//! dotenv, as most of its libraries read it, without interpolation. The crates for it interpolate, and report no lines.
+
+use crate::lines::Lines;
+use crate::message::{Message, Report};
+use crate::options::Quotes;
+use crate::tree::{Budget, Members, Node, Value};
+
+const BLANK: [char; 3] = [' ', '\t', '\r'];
+const KEEPS: &str = "takes everything after = as it is, as Docker does";
+
+pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> Result<Node, Message> {
+    let (lines, mut budget, mut members) = (Lines::of(text), Budget::default(), Members::new());
+    let mut rest = text.trim_start();
+    while !rest.is_empty() {
+        if rest.starts_with('#') {
+            rest = split_line(rest).1.trim_start();
+            continue;
+        }
+        let line = lines.at(text.len() - rest.len());
+        budget.take(line, 1)?;
+        let (name, after) = name(rest).ok_or_else(|| Message::error("expected NAME=value or a # comment").at(line))?;
+        let mut reader = ValueReader {
+            rest: after,
+            value: String::new(),
+            warnings: Vec::new(),
+        };
+        if quotes == Some(Quotes::Keep) {
+            reader.verbatim();
+        } else {
+            let unquoted = |text: &str| Message::error(text).at(line).fix("quotes", "keep", KEEPS);
+            reader.read().map_err(unquoted)?;
+        }
+        for warning in reader.warnings {
+            report.add(Message::warning(warning).at(line).of(name));
+        }
+        members.push((name.to_owned(), Node::new(line, Value::Text(reader.value))));
+        rest = reader.rest.trim_start();
+    }
+    Ok(Node::new(1, Value::Map(members)))
+}
+
+fn split_line(text: &str) -> (&str, &str) {
+    text.split_at(text.find('\n').unwrap_or(text.len()))
+}
+
+/// The name at the start of `text`, and what follows its `=`.
+fn name(text: &str) -> Option<(&str, &str)> {
+    let (name, _) = split_line(text).0.split_once('=')?;
+    let after = &text[name.len() + 1..];
+    let name = name.trim_end();
+    let exported = name.strip_prefix("export").filter(|name| name.starts_with(BLANK));
+    let name = exported.map_or(name, str::trim_start);
+    let is_odd = |character: char| character.is_whitespace() || "\"'`#;".contains(character);
+    (!name.is_empty() && !name.contains(is_odd)).then_some((name, after))
+}
+
+struct ValueReader<'t> {
+    rest: &'t str,
+    value: String,
+    warnings: Vec<&'static str>,
+}
+
+impl ValueReader<'_> {
+    fn warn(&mut self, warning: &'static str) {
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+
+    fn read(&mut self) -> Result<(), &'static str> {
+        let trimmed = self.rest.trim_start_matches(BLANK);
+        if !trimmed.starts_with(['\'', '"', '`']) {
+            self.bare();
+            return Ok(());
+        }
+        self.rest = trimmed;
+        // A shell joins adjacent parts, as in 'it'\''s'.
+        loop {
+            if self.rest.starts_with(r"\'") || self.rest.starts_with(r"\\") {
+                let (escaped, rest) = self.rest[1..].split_at(1);
+                self.value.push_str(escaped);
+                self.rest = rest;
+            } else if let Some(rest) = self.rest.strip_prefix('"') {
+                self.double_quoted(rest)?;
+            } else if self.rest.starts_with(['\'', '`']) {
+                let (quote, rest) = self.rest.split_at(1);
+                let (part, rest) = rest.split_once(quote).ok_or("the quote is never closed")?;
+                if quote == "`" {
+                    self.warn("backticks are read as quotes, as in Node; no command is run");
+                }
+                self.value.push_str(part);
+                self.rest = rest;
+            } else {
+                break;
+            }
+        }
+        let (after, rest) = split_line(self.rest);
+        self.rest = rest;
+        let after = after.trim();
+        if after.is_empty() || after.starts_with('#') {
+            return Ok(());
+        }
+        Err("text follows the closing quote; close the quote on this line, or use the other kind of quotes")
+    }
+
+    fn verbatim(&mut self) {
+        let (line, rest) = split_line(self.rest);
+        line.trim_end_matches('\r').clone_into(&mut self.value);
+        self.rest = rest;
+    }
+
+    fn bare(&mut self) {
+        let (line, rest) = split_line(self.rest);
+        let mut hashes = line.match_indices('#').map(|(at, _)| at);
+        let comment = hashes.find(|at| line[..*at].ends_with(BLANK));
+        let value = line[..comment.unwrap_or(line.len())].trim_matches(BLANK);
+        if value.trim() != value {
+            self.warn("a no-break space around the value is kept");
+        }
+        if value.contains('#') {
+            self.warn(
+                "# is kept in the value, as in a shell, while Node and PHP start a comment there; quote the value",
+            );
+        }
+        for (at, _) in value.match_indices('$') {
+            self.check_reference(&value[at + 1..]);
+        }
+        // The only escape outside quotes, because an export has no other way to end a value with a backslash.
+        let stem = value.trim_end_matches('\\');
+        let trailing = value.len() - stem.len();
+        let escapes = if trailing % 2 == 0 && !stem.contains('\\') {
+            trailing / 2
+        } else {
+            0
+        };
+        if escapes > 0 {
+            self.warn(r"\\ at the end is read as one backslash, as in a shell; single quotes keep both");
+        }
+        value[..value.len() - escapes].clone_into(&mut self.value);
+        self.rest = rest;
+    }
+
+    fn check_reference(&mut self, after_dollar: &str) {
+        if after_dollar.starts_with(|next: char| next.is_ascii_alphabetic() || "{(_".contains(next)) {
+            self.warn("the $ reference is not expanded and stays in the value; write the value out if it should be");
+        }
+    }
+}
+
+impl<'t> ValueReader<'t> {
+    /// Reads up to the closing quote; `text` follows the opening one.
+    fn double_quoted(&mut self, text: &'t str) -> Result<(), &'static str> {
+        let mut characters = text.chars();
+        while let Some(character) = characters.next() {
+            match character {
+                '"' => {
+                    self.rest = characters.as_str();
+                    return Ok(());
+                }
+                '\\' => self.escape(characters.next().unwrap_or('\\')),
+                '$' => {
+                    self.check_reference(characters.as_str());
+                    self.value.push('$');
+                }
+                other => self.value.push(other),
+            }
+        }
+        Err("the quote is never closed")
+    }
+
+    fn escape(&mut self, escaped: char) {
+        let control = match escaped {
+            '\\' | '"' | '$' | '`' => return self.value.push(escaped),
+            'n' => '\n',
+            'r' => '\r',
+            't' => '\t',
+            '\n' => return self.warn("a \\ at the end of a line joins it with the next, as in a shell"),
+            other => return self.value.extend(['\\', other]),
+        };
+        self.warn(r"\n, \r and \t in double quotes are read as line breaks and tabs; single quotes keep the backslash");
+        self.value.push(control);
+    }
+}

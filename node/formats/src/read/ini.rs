@@ -1,0 +1,111 @@
+//! INI, as Python's `configparser` reads it, with case kept, names before the first section, and names without a value.
+
+use std::collections::BTreeMap;
+
+use crate::message::{Message, Report};
+use crate::options::Quotes;
+use crate::syntax::SyntaxError;
+use crate::tree::{Budget, Members, Node, Value};
+
+/// Each section is an object. Lines end with LF.
+pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> Result<Node, SyntaxError> {
+    let (mut top, mut budget) = (Members::new(), Budget::default());
+    let mut sections: BTreeMap<&str, (usize, Members)> = BTreeMap::new();
+    let mut members = &mut top;
+    // The indentation of the last name, if its value can go on, and the blank lines since.
+    let (mut open, mut blanks) = (None, 0);
+    for (line, whole) in (1..).zip(text.split('\n')) {
+        let content = whole.trim();
+        if content.is_empty() || content.starts_with([';', '#']) {
+            blanks += usize::from(content.is_empty());
+            continue;
+        }
+        budget.take(line, 2)?;
+        let indent = whole.len() - whole.trim_start().len();
+        let breaks = std::mem::take(&mut blanks) + 1;
+        if open.is_some_and(|open| indent > open)
+            && let Some((name, node)) = members.last_mut()
+            && let Value::Text(value) = &mut node.value
+        {
+            if content.contains('=') || content.starts_with('[') {
+                let text =
+                    "this indented line continues the value above; remove the indentation if it is a key or a section";
+                report.add(Message::warning(text).at(line).of(name));
+            }
+            value.extend(std::iter::repeat_n('\n', breaks));
+            value.push_str(content);
+        } else if let Some(header) = content.strip_prefix('[') {
+            let name = section(header).ok_or_else(|| SyntaxError::new(line, "expected [section]"))?;
+            members = &mut sections.entry(name).or_insert_with(|| (line, Members::new())).1;
+            open = None;
+        } else {
+            let (name, value) = member(content, line, quotes, report)?;
+            open = Some(indent);
+            members.push((name.to_owned(), Node::new(line, value)));
+        }
+    }
+    let sections = sections.into_iter();
+    top.extend(sections.map(|(name, (line, members))| (name.to_owned(), Node::new(line, Value::Map(members)))));
+    top.sort_by_key(|(_, node)| node.line);
+    Ok(Node::new(1, Value::Map(top)))
+}
+
+fn section(header: &str) -> Option<&str> {
+    let mut ends = header.match_indices(']').map(|(at, _)| at);
+    let end = ends.find(|at| is_only_comment(&header[at + 1..]))?;
+    Some(header[..end].trim()).filter(|name| !name.is_empty())
+}
+
+fn is_only_comment(text: &str) -> bool {
+    let text = text.trim_start();
+    text.is_empty() || text.starts_with([';', '#'])
+}
+
+fn member<'t>(
+    content: &'t str,
+    line: usize,
+    quotes: Option<Quotes>,
+    report: &mut Report,
+) -> Result<(&'t str, Value), SyntaxError> {
+    // .NET has `Logging:Level=x`, and Python `url: http://host?a=b`.
+    let colon = content.find(": ").into_iter();
+    let separator = colon.chain(content.find('=')).min().or_else(|| content.find(':'));
+    let Some(separator) = separator else {
+        if content.contains(char::is_whitespace) {
+            return Err(SyntaxError::new(line, "expected name = value, [section] or a comment"));
+        }
+        report.add(
+            Message::warning("there is no = so the value is null")
+                .at(line)
+                .of(content),
+        );
+        return Ok((content, Value::Null));
+    };
+    let (name, written) = (content[..separator].trim_end(), content[separator + 1..].trim_start());
+    let stripped = strip(written);
+    if quotes.is_none() && stripped != written {
+        let message = Message::warning("quotes and trailing comments are kept in the value")
+            .fix("quotes", "keep", "keeps them, as Python does")
+            .fix("quotes", "strip", "removes them, as PHP does");
+        report.add(message.at(line).of(name));
+    }
+    let value = if quotes == Some(Quotes::Strip) {
+        stripped
+    } else {
+        written
+    };
+    Ok((name, Value::Text(value.to_owned())))
+}
+
+/// A value without its quotes and its trailing comment.
+fn strip(written: &str) -> &str {
+    for quote in ['"', '\''] {
+        let quoted = written.strip_prefix(quote).and_then(|rest| rest.split_once(quote));
+        if let Some((inside, _)) = quoted.filter(|(_, after)| is_only_comment(after)) {
+            return inside;
+        }
+    }
+    let mut starts = written.match_indices([';', '#']).map(|(at, _)| at);
+    let comment = starts.find(|at| written[..*at].ends_with([' ', '\t']) || (*at == 0 && written.starts_with(';')));
+    written[..comment.unwrap_or(written.len())].trim_end()
+}

@@ -1,0 +1,45 @@
+//! JSON with comments and trailing commas.
+
+use jsonc_parser::ast;
+use jsonc_parser::common::Ranged as _;
+
+use crate::lines::Lines;
+use crate::syntax::{self, SyntaxError};
+use crate::tree::{Budget, Node, Spelling, Value};
+
+/// The value; none if there are only comments.
+pub(crate) fn read(text: &str) -> Result<Option<Node>, SyntaxError> {
+    let convert = |value| convert(value, 0, &Lines::of(text), &mut Budget::default());
+    syntax::json(text)?.map(convert).transpose()
+}
+
+fn convert(value: ast::Value<'_>, depth: usize, lines: &Lines, budget: &mut Budget) -> Result<Node, SyntaxError> {
+    let line = lines.at(value.start());
+    budget.take(line, depth)?;
+    let value = match value {
+        ast::Value::NullKeyword(_) => Value::Null,
+        ast::Value::BooleanLit(boolean) => Value::Bool(boolean.value),
+        ast::Value::NumberLit(number) => {
+            let digits = number.value.trim_start_matches('-').as_bytes();
+            if matches!(digits, [b'0', b'0'..=b'9', ..]) {
+                return Err(SyntaxError::new(line, "a number has a leading zero; quote it"));
+            }
+            Value::number(number.value, Some(number.value.to_owned()), Spelling::Number)
+        }
+        ast::Value::StringLit(text) => Value::Text(text.value.into_owned()),
+        ast::Value::Array(array) => {
+            let items = array.elements.into_iter();
+            let items = items.map(|item| convert(item, depth + 1, lines, budget));
+            Value::List(items.collect::<Result<_, _>>()?)
+        }
+        ast::Value::Object(object) => {
+            let members = object.properties.into_iter().map(|member| {
+                let line = lines.at(member.range.start);
+                let node = convert(member.value, depth + 1, lines, budget)?;
+                Ok((member.name.into_string(), Node::new(line, node.value)))
+            });
+            Value::Map(members.collect::<Result<_, _>>()?)
+        }
+    };
+    Ok(Node::new(line, value))
+}

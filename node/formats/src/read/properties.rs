@@ -1,0 +1,120 @@
+//! Java properties, as `java.util.Properties.load` reads them, in the documents that Spring separates by `#---`.
+
+use crate::message::{Message, Report};
+use crate::options::Quotes;
+use crate::syntax::SyntaxError;
+use crate::tree::{Budget, Members, Node, Value};
+
+const BLANK: [char; 3] = [' ', '\t', '\u{c}'];
+
+/// The documents that are not empty. Lines end with LF.
+pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> Result<Vec<Node>, SyntaxError> {
+    let (mut documents, mut members, mut budget) = (Vec::new(), Members::new(), Budget::default());
+    let mut lines = (1..).zip(text.split('\n'));
+    while let Some((line, first)) = lines.next() {
+        if matches!(first.trim_end(), "#---" | "!---") && !members.is_empty() {
+            documents.push(std::mem::take(&mut members));
+        }
+        let mut part = first.trim_start_matches(BLANK);
+        if part.starts_with(['#', '!']) || part == "\\" {
+            continue;
+        }
+        let mut logical = String::new();
+        while (part.len() - part.trim_end_matches('\\').len()) % 2 == 1 {
+            logical.push_str(&part[..part.len() - 1]);
+            part = lines.next().map_or("", |(_, next)| next.trim_start_matches(BLANK));
+        }
+        logical.push_str(part);
+        if !logical.is_empty() {
+            budget.take(line, 1)?;
+            members.push(member(&logical, line, quotes, report)?);
+        }
+    }
+    documents.push(members);
+    let documents = documents.into_iter().filter_map(|members| {
+        let line = members.first()?.1.line;
+        Some(Node::new(line, Value::Map(members)))
+    });
+    Ok(documents.collect())
+}
+
+fn member(
+    logical: &str,
+    line: usize,
+    quotes: Option<Quotes>,
+    report: &mut Report,
+) -> Result<(String, Node), SyntaxError> {
+    let mut is_escaped = false;
+    let end = logical.find(|character: char| {
+        let is_end = !is_escaped && (BLANK.contains(&character) || matches!(character, '=' | ':'));
+        is_escaped = !is_escaped && character == '\\';
+        is_end
+    });
+    let (name, rest) = logical.split_at(end.unwrap_or(logical.len()));
+    let rest = rest.trim_start_matches(BLANK);
+    let separated = rest.strip_prefix(['=', ':']);
+    let written = separated.unwrap_or(rest).trim_start_matches(BLANK);
+    let malformed = || {
+        SyntaxError::new(
+            line,
+            r"\u needs four hex digits of a character; write a backslash as \\",
+        )
+    };
+    let (name, _) = unescape(name).ok_or_else(malformed)?;
+    let (value, drops_backslash) = unescape(written).ok_or_else(malformed)?;
+    let warnings = [
+        (
+            separated.is_none(),
+            "there is no = or : so the first word is the key, as in Java",
+        ),
+        (
+            drops_backslash,
+            r"a single backslash is dropped, as in Java; write \\ to keep it",
+        ),
+        (
+            written.trim() != written,
+            "white space around the value, or a no-break space, is kept, as in Java",
+        ),
+    ];
+    for (_, warning) in warnings.into_iter().filter(|(applies, _)| *applies) {
+        report.add(Message::warning(warning).at(line).of(&name));
+    }
+    let inside = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
+    let inside = ['"', '\''].into_iter().find_map(inside);
+    if inside.is_some() && quotes.is_none() {
+        let message = Message::warning("the quotes are kept in the value")
+            .fix("quotes", "keep", "keeps them, as Java does")
+            .fix("quotes", "strip", "removes them");
+        report.add(message.at(line).of(&name));
+    }
+    let value = inside.filter(|_| quotes == Some(Quotes::Strip)).unwrap_or(&value);
+    Ok((name, Node::new(line, Value::Text(value.to_owned()))))
+}
+
+/// The text, and whether a backslash escaped something that needs no escape.
+fn unescape(text: &str) -> Option<(String, bool)> {
+    let (mut units, mut drops_backslash) = (Vec::new(), false);
+    let mut characters = text.chars();
+    while let Some(mut character) = characters.next() {
+        if character == '\\' {
+            character = match characters.next()? {
+                'u' => {
+                    let mut digits = (0..4).map(|_| characters.next()?.to_digit(16));
+                    let unit = digits.try_fold(0, |unit, digit| Some(unit * 16 + digit?))?;
+                    units.push(u16::try_from(unit).ok()?);
+                    continue;
+                }
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                'f' => '\u{c}',
+                other => {
+                    drops_backslash |= !"\\=:#! ".contains(other);
+                    other
+                }
+            };
+        }
+        units.extend_from_slice(character.encode_utf16(&mut [0; 2]));
+    }
+    Some((String::from_utf16(&units).ok()?, drops_backslash))
+}

@@ -1,0 +1,61 @@
+//! TOML.
+
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use crate::lines::Lines;
+use crate::syntax::{self, SyntaxError};
+use crate::tree::{Budget, Node, Spelling, Value};
+
+pub(crate) fn read(text: &str) -> Result<Node, SyntaxError> {
+    let mut reader = Reader {
+        text,
+        lines: Lines::of(text),
+        budget: Budget::default(),
+    };
+    Ok(Node::new(1, reader.table(&syntax::toml(text)?, 1)?))
+}
+
+struct Reader<'t> {
+    text: &'t str,
+    lines: Lines,
+    budget: Budget,
+}
+
+impl Reader<'_> {
+    fn table(&mut self, table: &DeTable<'_>, depth: usize) -> Result<Value, SyntaxError> {
+        let mut members: Vec<_> = table.iter().collect();
+        members.sort_by_key(|(name, _)| name.span().start);
+        let members = members.into_iter().map(|(name, value)| {
+            let node = self.node(self.lines.at(name.span().start), value, depth)?;
+            Ok((name.get_ref().to_string(), node))
+        });
+        members.collect::<Result<_, _>>().map(Value::Map)
+    }
+
+    fn node(&mut self, line: usize, value: &Spanned<DeValue<'_>>, depth: usize) -> Result<Node, SyntaxError> {
+        self.budget.take(line, depth)?;
+        let written = self.text.get(value.span()).unwrap_or_default();
+        let value = match value.get_ref() {
+            DeValue::String(text) => Value::Text(text.to_string()),
+            DeValue::Boolean(value) => Value::Bool(*value),
+            DeValue::Datetime(_) => Value::Date(written.to_owned()),
+            DeValue::Integer(integer) => {
+                let number = i128::from_str_radix(integer.as_str(), integer.radix());
+                Value::number(written, number.ok().map(|it| it.to_string()), Spelling::Irrelevant)
+            }
+            DeValue::Float(float) => {
+                let digits = float.as_str().trim_start_matches('+');
+                let is_finite = !digits.ends_with("inf") && !digits.ends_with("nan");
+                Value::number(written, is_finite.then(|| digits.to_owned()), Spelling::Number)
+            }
+            DeValue::Array(items) => {
+                let items = items.iter();
+                let items = items.map(|item| self.node(self.lines.at(item.span().start), item, depth + 1));
+                Value::List(items.collect::<Result<_, _>>()?)
+            }
+            DeValue::Table(table) => self.table(table, depth + 1)?,
+        };
+        Ok(Node::new(line, value))
+    }
+}

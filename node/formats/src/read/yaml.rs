@@ -1,0 +1,211 @@
+//! YAML 1.2 with its core schema, and the merge keys of YAML 1.1.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use granit_parser::{Event, ScalarStyle, Span, Tag};
+
+use crate::limits;
+use crate::message::excerpt;
+use crate::syntax::{self, SyntaxError};
+use crate::tree::{Budget, Members, Node, Spelling, Value};
+
+/// The documents that are not empty.
+pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
+    let mut reader = Reader {
+        events: syntax::yaml(text),
+        anchors: BTreeMap::new(),
+        budget: Budget::default(),
+        copied: 0,
+    };
+    let mut documents = Vec::new();
+    while let Some(event) = reader.events.next() {
+        let event = event?;
+        if event.0.is_node() {
+            documents.push(reader.node(event, 0)?);
+        }
+    }
+    documents.retain(|document| document.value != Value::Null);
+    Ok(documents)
+}
+
+type Spanned<'t> = (Event<'t>, Span);
+
+struct Reader<E> {
+    events: E,
+    anchors: BTreeMap<usize, Node>,
+    budget: Budget,
+    copied: usize,
+}
+
+impl<'t, E: Iterator<Item = Result<Spanned<'t>, SyntaxError>>> Reader<E> {
+    /// The next event in a collection; none at its end.
+    fn inner(&mut self) -> Result<Option<Spanned<'t>>, SyntaxError> {
+        Ok(self.events.next().transpose()?.filter(|(event, _)| event.is_node()))
+    }
+
+    fn node(&mut self, (event, span): Spanned<'t>, depth: usize) -> Result<Node, SyntaxError> {
+        let line = span.start.line();
+        self.budget.take(line, depth)?;
+        let is_text = event.tag().map_or(Ok(false), |tag| is_text(tag, line))?;
+        let value = if let Some((text, style)) = event.scalar() {
+            if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
+                Value::Text(text.to_owned())
+            } else {
+                plain(text)
+            }
+        } else if let Some(anchor) = event.alias_id() {
+            let recursive = || SyntaxError::new(line, "an alias is inside its own anchor");
+            let node = self.anchors.get(&anchor).ok_or_else(recursive)?;
+            count_copy(node, line, depth, &mut self.copied)?;
+            node.value.clone()
+        } else if matches!(event, Event::SequenceStart(..)) {
+            let mut items = Vec::new();
+            while let Some(item) = self.inner()? {
+                items.push(self.node(item, depth + 1)?);
+            }
+            Value::List(items)
+        } else {
+            Value::Map(self.members(depth + 1)?)
+        };
+        let node = Node::new(line, value);
+        if let Some(anchor) = event.anchor_id() {
+            count_copy(&node, line, depth, &mut self.copied)?;
+            self.anchors.insert(anchor, node.clone());
+        }
+        Ok(node)
+    }
+
+    fn members(&mut self, depth: usize) -> Result<Members, SyntaxError> {
+        let (mut members, mut merged) = (Members::new(), Members::new());
+        while let Some(event) = self.inner()? {
+            let is_merge = event.0.scalar() == Some(("<<", ScalarStyle::Plain));
+            let written = event.0.scalar().map(|(text, _)| text.to_owned());
+            let Node { line, value: name } = self.node(event, depth)?;
+            let name = written.or_else(|| name.written().map(str::to_owned));
+            let complex = || {
+                SyntaxError::new(
+                    line,
+                    "a key is a mapping or a list; if this is a {{ template }}, quote it",
+                )
+            };
+            let name = name.ok_or_else(complex)?;
+            let value = self
+                .inner()?
+                .ok_or_else(|| SyntaxError::new(line, "a key has no value"))?;
+            let value = self.node(value, depth)?.value;
+            if is_merge {
+                merge(value, line, &mut merged)?;
+            } else {
+                members.push((name, Node::new(line, value)));
+            }
+        }
+        if !merged.is_empty() {
+            let mut names: BTreeSet<_> = members.iter().map(|(name, _)| name.clone()).collect();
+            members.extend(merged.into_iter().filter(|(name, _)| names.insert(name.clone())));
+        }
+        Ok(members)
+    }
+}
+
+/// Appends the members that `<<` merges. Earlier ones win.
+fn merge(value: Value, line: usize, merged: &mut Members) -> Result<(), SyntaxError> {
+    let sources = if let Value::List(items) = value {
+        items
+    } else {
+        vec![Node::new(line, value)]
+    };
+    for source in sources {
+        let Value::Map(members) = source.value else {
+            return Err(SyntaxError::new(line, "<< needs a mapping or a list of mappings"));
+        };
+        merged.extend(members);
+    }
+    Ok(())
+}
+
+/// Counts a copy of `node` at `depth` before it is made.
+fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Result<(), SyntaxError> {
+    Budget::default().take(line, depth)?;
+    *copied += 32 + node.value.written().map_or(0, str::len);
+    if *copied > limits::ALIAS_BYTES {
+        let message = format!("anchors and aliases expand to more than {} bytes", limits::ALIAS_BYTES);
+        return Err(SyntaxError::new(line, message));
+    }
+    if let Value::List(items) = &node.value {
+        for item in items {
+            count_copy(item, line, depth + 1, copied)?;
+        }
+    } else if let Value::Map(members) = &node.value {
+        for (name, member) in members {
+            *copied += name.len();
+            count_copy(member, line, depth + 1, copied)?;
+        }
+    }
+    Ok(())
+}
+
+/// Whether a tag makes its scalar text. One that JSON cannot express is an error.
+fn is_text(tag: &Tag, line: usize) -> Result<bool, SyntaxError> {
+    match (tag.core_suffix(), tag.original().as_str()) {
+        (Some("str"), _) | (_, "!" | "!!timestamp") => Ok(true),
+        (Some(_), _) => Ok(false),
+        (None, other) => Err(SyntaxError::new(
+            line,
+            format!("the tag {} would be lost", excerpt(other)),
+        )),
+    }
+}
+
+/// A scalar without quotes.
+fn plain(text: &str) -> Value {
+    match text {
+        "" | "~" | "null" | "Null" | "NULL" => Value::Null,
+        "true" | "True" | "TRUE" => Value::Bool(true),
+        "false" | "False" | "FALSE" => Value::Bool(false),
+        "yes" | "Yes" | "YES" | "on" | "On" | "ON" => Value::Switch(text.to_owned(), true),
+        "no" | "No" | "NO" | "off" | "Off" | "OFF" => Value::Switch(text.to_owned(), false),
+        _ => number(text).unwrap_or_else(|| Value::Text(text.to_owned())),
+    }
+}
+
+fn number(text: &str) -> Option<Value> {
+    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
+    if matches!(unsigned, ".inf" | ".Inf" | ".INF") || matches!(text, ".nan" | ".NaN" | ".NAN") {
+        return Some(Value::number(text, None, Spelling::Number));
+    }
+    for (prefix, radix) in [("0x", 16), ("0o", 8)] {
+        let digits = text.strip_prefix(prefix).filter(|digits| !digits.is_empty());
+        if let Some(digits) = digits.filter(|digits| digits.chars().all(|digit| digit.is_digit(radix))) {
+            let json = u128::from_str_radix(digits, radix).ok().map(|it| it.to_string());
+            return Some(Value::number(text, json, Spelling::Number));
+        }
+    }
+    let is_grouped = unsigned.contains('_') && unsigned.starts_with(|first: char| first.is_ascii_digit());
+    let ungrouped = unsigned.replace('_', "");
+    let unsigned = if is_grouped { &ungrouped } else { unsigned };
+    let (mantissa, exponent) = unsigned.split_once(['e', 'E']).unwrap_or((unsigned, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let power = exponent.strip_prefix(['+', '-']).unwrap_or(exponent);
+    let mut digits = [whole, fraction, power].into_iter().flat_map(str::bytes);
+    if whole.len() + fraction.len() == 0 || power.is_empty() || !digits.all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let is_version = fraction.ends_with('0') && !fraction.trim_end_matches('0').is_empty();
+    let spelling = if is_grouped {
+        Spelling::Text
+    } else if is_version || (whole.len() > 1 && whole.starts_with('0')) {
+        Spelling::Ambiguous
+    } else {
+        Spelling::Number
+    };
+    let sign = if text.starts_with('-') { "-" } else { "" };
+    let whole = Some(whole.trim_start_matches('0')).filter(|whole| !whole.is_empty());
+    let point = if fraction.is_empty() { "" } else { "." };
+    let exponent = if exponent == "0" {
+        String::new()
+    } else {
+        format!("e{exponent}")
+    };
+    let json = format!("{sign}{}{point}{fraction}{exponent}", whole.unwrap_or("0"));
+    Some(Value::number(text, Some(json), spelling))
+}

@@ -1,0 +1,203 @@
+//! From a parsed document to values: settles duplicates and spellings, and reports what is lost.
+
+use std::collections::BTreeMap;
+
+use confman_core::value::{ConfigValue, ValueError, canonical_json_text};
+
+use crate::message::{Message, Report, excerpt};
+use crate::options::{Booleans, Duplicates, Numbers, Options};
+use crate::tree::{Members, Node, Number, Spelling, Value};
+
+/// Leaves one member of each name, at every level.
+pub(crate) fn deduplicate(node: &mut Node, options: &Options, report: &mut Report) {
+    if let Value::List(items) = &mut node.value {
+        for item in items {
+            deduplicate(item, options, report);
+        }
+    } else if let Value::Map(members) = &mut node.value {
+        let (mut positions, mut unique) = (BTreeMap::<String, usize>::new(), Members::new());
+        for (name, mut member) in members.drain(..) {
+            deduplicate(&mut member, options, report);
+            let position = *positions.entry(name.clone()).or_insert(unique.len());
+            let Some((_, earlier)) = unique.get_mut(position) else {
+                unique.push((name, member));
+                continue;
+            };
+            let place = format!("line {}", earlier.line);
+            if *earlier != member && replaces(&name, member.line, &place, options, report) {
+                *earlier = member;
+            }
+        }
+        *members = unique;
+    }
+}
+
+/// Whether a second value of `name` replaces the different one at `earlier`.
+pub(crate) fn replaces(name: &str, line: usize, earlier: &str, options: &Options, report: &mut Report) -> bool {
+    if options.duplicates.is_none() {
+        let message = Message::error(format!("duplicate key, with another value than in {earlier}"))
+            .fix("duplicates", "last", "takes the last value")
+            .fix("duplicates", "first", "takes the first value");
+        report.add(message.at(line).of(name));
+    }
+    options.duplicates == Some(Duplicates::Last)
+}
+
+/// Merges a later document into `base`: objects by member, and everything else is replaced.
+pub(crate) fn merge(base: &mut Node, later: Node) {
+    match (&mut base.value, later.value) {
+        (Value::Map(members), Value::Map(overrides)) => {
+            let names = members.iter().map(|(name, _)| name.clone());
+            let positions: BTreeMap<_, usize> = names.zip(0..).collect();
+            for (name, node) in overrides {
+                match positions.get(&name) {
+                    Some(position) => merge(&mut members[*position].1, node),
+                    None => members.push((name, node)),
+                }
+            }
+        }
+        (_, value) => *base = Node::new(later.line, value),
+    }
+}
+
+/// Says that member order is lost, if it is not the sorted one. It is a warning where names are patterns, which are often
+/// matched in order.
+pub(crate) fn check_order(document: &Node) -> Option<Message> {
+    let is_pattern = |name: &str| name.contains('*') || name.starts_with(['/', '^']);
+    let text = "member order is not kept: members are sorted by name";
+    let message = match first_unsorted(document, &is_pattern) {
+        Some(line) => {
+            Message::warning(format!("{text}, which matters if these patterns are matched in order")).at(line)
+        }
+        None => Message::note(text).at(first_unsorted(document, &|_| true)?),
+    };
+    Some(message.or_raw())
+}
+
+/// The line of the first member that is out of order in an object with a name that `matters`.
+fn first_unsorted(node: &Node, matters: &dyn Fn(&str) -> bool) -> Option<usize> {
+    if let Value::List(items) = &node.value {
+        return items.iter().find_map(|item| first_unsorted(item, matters));
+    }
+    let Value::Map(members) = &node.value else {
+        return None;
+    };
+    let mut pairs = members.array_windows();
+    let unsorted = pairs.find(|[(one, _), (next, _)]| one.encode_utf16().gt(next.encode_utf16()));
+    let here = unsorted.filter(|_| members.iter().any(|(name, _)| matters(name)));
+    here.map(|[_, (_, node)]| node.line)
+        .or_else(|| members.iter().find_map(|(_, member)| first_unsorted(member, matters)))
+}
+
+/// Makes the value of one key.
+pub(crate) struct Resolver<'a> {
+    pub(crate) key: &'a str,
+    /// Whether messages may quote the value.
+    pub(crate) is_secret: bool,
+    pub(crate) options: &'a Options,
+    pub(crate) report: &'a mut Report,
+}
+
+impl Resolver<'_> {
+    pub(crate) fn value(&mut self, node: &Node) -> Result<ConfigValue, ValueError> {
+        if let Value::Bytes(bytes) = &node.value {
+            return ConfigValue::from_bytes(bytes.clone());
+        }
+        let mut json = String::new();
+        self.write(node, &mut json);
+        ConfigValue::from_json_text(&json)
+    }
+
+    fn write(&mut self, node: &Node, out: &mut String) {
+        match &node.value {
+            // Bytes are only ever a whole value.
+            Value::Null | Value::Bytes(_) => out.push_str("null"),
+            Value::Bool(value) => out.push_str(&value.to_string()),
+            Value::Text(text) => out.push_str(&quoted(text)),
+            Value::Number(number) => out.push_str(&self.number(number, node.line)),
+            Value::Switch(text, value) => out.push_str(&self.switch(text, *value, node.line)),
+            Value::Date(text) => {
+                self.say(Message::warning("the date or time is kept as text"), node.line);
+                out.push_str(&quoted(text));
+            }
+            Value::List(items) => {
+                out.push('[');
+                for (position, item) in items.iter().enumerate() {
+                    out.push_str(if position > 0 { "," } else { "" });
+                    self.write(item, out);
+                }
+                out.push(']');
+            }
+            Value::Map(members) => {
+                out.push('{');
+                for (position, (name, member)) in members.iter().enumerate() {
+                    out.extend([if position > 0 { "," } else { "" }, &quoted(name), ":"]);
+                    self.write(member, out);
+                }
+                out.push('}');
+            }
+        }
+    }
+
+    fn say(&mut self, message: Message, line: usize) {
+        self.report.add(message.at(line).of(self.key));
+    }
+
+    fn switch(&mut self, text: &str, value: bool, line: usize) -> String {
+        match self.options.booleans {
+            Some(Booleans::Boolean) => return value.to_string(),
+            Some(Booleans::Text) => {}
+            None => {
+                let found =
+                    format!("{text} is read as text, as in YAML 1.2; Spring, Helm and PyYAML read it as {value}");
+                let message = Message::warning(found)
+                    .fix("booleans", "boolean", "reads yes, no, on and off as booleans")
+                    .fix("booleans", "text", "keeps them as text");
+                self.say(message, line);
+            }
+        }
+        quoted(text)
+    }
+
+    fn number(&mut self, number: &Number, line: usize) -> String {
+        let (text, chosen) = (quoted(&number.written), self.options.numbers);
+        let is_secret = self.is_secret;
+        let shown = |digits: &str| if is_secret { "***".to_owned() } else { excerpt(digits) };
+        let written = shown(&number.written);
+        let as_text = |message: Message| message.fix("numbers", "text", "keeps such numbers as text, as written");
+        let Some(canonical) = number.json.as_deref().and_then(|json| canonical_json_text(json).ok()) else {
+            if chosen != Some(Numbers::Text) {
+                let found = format!("{written} is kept as text, because a JSON number cannot hold it exactly");
+                self.say(as_text(Message::warning(found)), line);
+            }
+            return text;
+        };
+        let stored = shown(&canonical);
+        let (message, value) = match (chosen, number.spelling) {
+            _ if canonical == number.written => return canonical,
+            (Some(Numbers::Number), _) | (_, Spelling::Irrelevant) => return canonical,
+            (Some(Numbers::Text), _) => return text,
+            (None, Spelling::Number) => (
+                Message::warning(format!("{written} is read as the number {stored}")),
+                canonical,
+            ),
+            (None, Spelling::Ambiguous) => (
+                Message::error(format!("{written} could be text or the number {stored}")),
+                text,
+            ),
+            (None, Spelling::Text) => {
+                let found = format!("{written} is read as text, as in YAML 1.2; in YAML 1.1 it is the number {stored}");
+                (Message::warning(found), text)
+            }
+        };
+        self.say(
+            as_text(message).fix("numbers", "number", "reads them as decimal numbers"),
+            line,
+        );
+        value
+    }
+}
+
+pub(crate) fn quoted(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
+}

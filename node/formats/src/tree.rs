@@ -1,0 +1,116 @@
+//! A parsed document of any format, with lines, member order, duplicates and the spelling of numbers.
+
+use crate::limits;
+use crate::syntax::SyntaxError;
+
+/// A value and its line: that of its name if it has one, 0 for a whole file.
+#[derive(Clone, Debug)]
+pub(crate) struct Node {
+    pub(crate) line: usize,
+    pub(crate) value: Value,
+}
+
+pub(crate) type Members = Vec<(String, Node)>;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Value {
+    Null,
+    Bool(bool),
+    Number(Box<Number>),
+    Text(String),
+    /// Text in YAML 1.2, and this boolean in YAML 1.1.
+    Switch(String, bool),
+    /// A TOML date or time.
+    Date(String),
+    Bytes(Vec<u8>),
+    List(Vec<Node>),
+    Map(Members),
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Number {
+    pub(crate) written: String,
+    /// Its value as JSON; none for infinity and the like.
+    pub(crate) json: Option<String>,
+    pub(crate) spelling: Spelling,
+}
+
+/// What it means if a number is not written in its canonical form.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Spelling {
+    /// Nothing: `1_000` in TOML.
+    Irrelevant,
+    /// It is most likely meant as a number: `1.0`.
+    Number,
+    /// It is as likely meant as text: `1.10` and `0755` in YAML.
+    Ambiguous,
+    /// It is text in YAML 1.2: `1_000`.
+    Text,
+}
+
+impl PartialEq for Node {
+    fn eq(&self, other: &Self) -> bool {
+        self.value == other.value
+    }
+}
+
+impl Node {
+    pub(crate) fn new(line: usize, value: Value) -> Self {
+        Self { line, value }
+    }
+
+    pub(crate) fn member(&self, name: &str) -> Option<&Self> {
+        let Value::Map(members) = &self.value else {
+            return None;
+        };
+        members.iter().find(|(known, _)| known == name).map(|(_, node)| node)
+    }
+}
+
+impl Value {
+    pub(crate) fn number(written: &str, json: Option<String>, spelling: Spelling) -> Self {
+        Self::Number(Box::new(Number {
+            written: written.to_owned(),
+            json,
+            spelling,
+        }))
+    }
+
+    /// Text, or bytes if they are not text.
+    pub(crate) fn of_bytes(bytes: Vec<u8>) -> Self {
+        if bytes.contains(&0) {
+            return Self::Bytes(bytes);
+        }
+        String::from_utf8(bytes).map_or_else(|error| Self::Bytes(error.into_bytes()), Self::Text)
+    }
+
+    /// A scalar as it is written.
+    pub(crate) fn written(&self) -> Option<&str> {
+        match self {
+            Self::Null => Some(""),
+            Self::Bool(value) => Some(if *value { "true" } else { "false" }),
+            Self::Number(number) => Some(&number.written),
+            Self::Text(text) | Self::Switch(text, _) | Self::Date(text) => Some(text),
+            Self::Bytes(_) | Self::List(_) | Self::Map(_) => None,
+        }
+    }
+}
+
+/// Counts the values of a file against the limits.
+#[derive(Default)]
+pub(crate) struct Budget(usize);
+
+impl Budget {
+    /// One more value, inside `depth` others.
+    pub(crate) fn take(&mut self, line: usize, depth: usize) -> Result<(), SyntaxError> {
+        self.0 += 1;
+        let message = if depth > limits::DEPTH {
+            format!("nested deeper than {} levels", limits::DEPTH)
+        } else if self.0 > limits::VALUES {
+            format!("more than {} values", limits::VALUES)
+        } else {
+            return Ok(());
+        };
+        Err(SyntaxError::new(line, message))
+    }
+}

@@ -1,0 +1,57 @@
+//! One JSON value from a file or a command line.
+
+use confman_core::value::{ConfigValue, canonical_json_text};
+
+use crate::message::{Message, Report, Severity};
+use crate::options::Options;
+use crate::read::json;
+use crate::resolve::{Resolver, check_order, deduplicate};
+use crate::syntax::SyntaxError;
+use crate::tree::{Node, Value};
+
+/// Why a text is not one JSON value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum JsonError {
+    /// It does not parse.
+    Syntax(SyntaxError),
+    /// It parses, and would not be stored as it is: a duplicate member, or a number that would be rounded.
+    Lossy(String),
+}
+
+/// The value of JSON with comments and trailing commas, and warnings about what it does not keep.
+pub fn json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonError> {
+    let document = json::read(text).and_then(|it| it.ok_or_else(|| SyntaxError::new(1, "there is no JSON value")));
+    let mut document = document.map_err(JsonError::Syntax)?;
+    let (options, mut report) = (Options::default(), Report::default());
+    check_numbers(&document)?;
+    deduplicate(&mut document, &options, &mut report);
+    if serde_json::from_str::<serde::de::IgnoredAny>(text).is_err() {
+        report.add(Message::warning("comments and trailing commas are dropped"));
+    }
+    report.add_any(check_order(&document));
+    let mut resolver = Resolver {
+        key: "",
+        is_secret: false,
+        options: &options,
+        report: &mut report,
+    };
+    let value = resolver.value(&document);
+    let value = value.map_err(|error| JsonError::Lossy(error.to_string()))?;
+    let messages = report.finish();
+    match messages.iter().find(|message| message.severity == Severity::Error) {
+        Some(Message { key, text, .. }) => Err(JsonError::Lossy(format!("{}: {text}", key.as_deref().unwrap_or("")))),
+        None => Ok((value, messages)),
+    }
+}
+
+/// An import keeps a number that would be rounded as text. Inside one JSON value that would change its type.
+fn check_numbers(node: &Node) -> Result<(), JsonError> {
+    if let Value::Number(number) = &node.value {
+        canonical_json_text(&number.written).map_err(|error| JsonError::Lossy(error.to_string()))?;
+    } else if let Value::List(items) = &node.value {
+        items.iter().try_for_each(check_numbers)?;
+    } else if let Value::Map(members) = &node.value {
+        members.iter().try_for_each(|(_, member)| check_numbers(member))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,85 @@
+//! Parses a configuration file for clients that have no parser, such as the console. Reads and changes no state.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use confman_api::change_set::KeyChangeBody;
+use confman_api::limits;
+use confman_api::parse::{ParseMessageView, ParseOptionView, ParsedView};
+use confman_api::problem::{Problem, ProblemType};
+use confman_formats::options::Options;
+use confman_formats::{Imported, Message, Source, import};
+use http::Response;
+use tokio::time::timeout;
+
+use crate::http::extract::body;
+use crate::http::extract::call::{Call, bad_parameter};
+use crate::http::response::reply;
+use crate::http::{App, off_thread};
+
+const FILE_NAME: &str = "fileName";
+
+// The documented limits are those of the parsers.
+const _: () = {
+    assert!(limits::IMPORT_FILE.value == confman_formats::limits::FILE_BYTES);
+    assert!(limits::IMPORT_DEPTH.value == confman_formats::limits::DEPTH);
+    assert!(limits::IMPORT_VALUES.value == confman_formats::limits::VALUES);
+    assert!(limits::IMPORT_ALIASES.value == confman_formats::limits::ALIAS_BYTES);
+};
+
+/// Answers 200 also for a file that does not parse: its messages say why.
+pub async fn parse(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
+    let mut options = Options::default();
+    for (name, value) in call.query().iter().filter(|(name, _)| name != FILE_NAME) {
+        options.set(name, value).map_err(|what| bad_parameter(name, &what))?;
+    }
+    let name = call.parameter(FILE_NAME).unwrap_or_default().to_owned();
+    let bytes = body::read(call, body).await?;
+    let permit = call.pausing(async {
+        let permit = timeout(limits::LEADER_WAIT.time(), Arc::clone(&app.parses).acquire_owned()).await;
+        permit.ok().and_then(Result::ok).ok_or_else(|| {
+            let detail = "the node parses as many files as it may at once";
+            Problem::new(ProblemType::Overloaded, detail).limit(limits::PARSES.text())
+        })
+    });
+    let permit = permit.await?;
+    let parsed = off_thread(move || {
+        // Held by the work, which goes on if the client leaves.
+        let _permit = permit;
+        let source = Source {
+            name: &name,
+            bytes: &bytes,
+            key: None,
+        };
+        reply::json(&view(import(&[source], &options)))
+    });
+    let mut response = parsed.await??;
+    reply::mark_secret(&mut response);
+    Ok(response)
+}
+
+fn view(imported: Imported) -> ParsedView {
+    let entries = imported.entries.into_iter();
+    ParsedView {
+        format: imported.format.map(|format| format.to_string()),
+        changes: entries
+            .map(|(key, entry)| KeyChangeBody::of(key, Some(&entry.value)))
+            .collect(),
+        messages: imported.messages.into_iter().map(message).collect(),
+    }
+}
+
+fn message(message: Message) -> ParseMessageView {
+    let options = message.fixes.iter().map(|fix| ParseOptionView {
+        name: fix.option.to_owned(),
+        value: fix.value.map(str::to_owned),
+        description: fix.effect.to_owned(),
+    });
+    ParseMessageView {
+        severity: message.severity.to_string(),
+        line: message.line,
+        options: options.collect(),
+        key: message.key,
+        text: message.text,
+    }
+}
