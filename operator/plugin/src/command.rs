@@ -4,11 +4,14 @@ mod audit;
 mod compare;
 mod decide;
 mod diff;
+mod direct;
 mod doctor;
 mod edit;
 mod explain;
+mod export;
 mod get;
 mod history;
+mod import;
 mod promote;
 mod render;
 mod restore;
@@ -26,8 +29,10 @@ mod withdraw;
 use clap::Subcommand;
 
 use self::decide::Consent;
+use self::direct::Target;
 use crate::connection::{Connection, Options};
 use crate::failure::{Failure, Kind};
+use crate::nodes::Nodes;
 use crate::output::Format;
 use crate::verdict::Decision;
 
@@ -44,10 +49,14 @@ pub(crate) enum Command {
     Diff(diff::Diff),
     /// Show the values that differ between two namespaces.
     Compare(compare::Compare),
-    /// Print the manifest of a publish request, for Git.
+    /// Print the manifest of a publish request, or with --from-file of a `ConfigSet`, for Git.
     Render(render::Render),
     /// Ask for a change of a key.
     Submit(submit::Submit),
+    /// Submit the keys of a file, a directory or a `ConfigMap` as one request.
+    Import(import::Import),
+    /// Write the keys of a namespace as a file or a directory.
+    Export(export::Export),
     /// Edit the values of a namespace in your editor, and submit the changes as one request.
     Edit(edit::Edit),
     /// Copy values from one namespace to another, as one request.
@@ -92,6 +101,9 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
     if options.output == Format::Markdown && !matches!(&command, Command::Diff(args) if args.has_files()) {
         return Err(Kind::Usage.because("only `diff -f` prints Markdown"));
     }
+    if let Some(done) = Box::pin(run_direct(&options, &command)).await {
+        return done;
+    }
     match command {
         Command::Status => status::run(&connection()?).await,
         Command::Get(args) => get::run(&connection()?, &args).await,
@@ -102,7 +114,9 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Promote(args) => Box::pin(promote::run(&connection()?, &args)).await,
         Command::Resubmit(args) => resubmit::run(&connection()?, &args).await,
         // Works without any Kubernetes, too.
-        Command::Render(args) => render::run(&options, &args).await,
+        Command::Render(args) => Box::pin(render::run(&options, &args)).await,
+        Command::Import(args) => Box::pin(import::run(&options, &args)).await,
+        Command::Export(args) => Box::pin(export::run(&options, &args)).await,
         Command::Submit(args) => submit::run(&connection()?, &args).await,
         Command::Review(args) => review::run(&connection()?, &args).await,
         Command::Approve(args) => decide::run(&connection()?, &args, Decision::Approve).await,
@@ -120,4 +134,42 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Whoami => whoami::run(&connection()?).await,
         Command::Doctor => doctor::run(&connection()?).await,
     }
+}
+
+/// Does what was asked on the nodes alone; none if it goes through Kubernetes.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the other commands need Kubernetes, or choose for themselves"
+)]
+async fn run_direct(options: &Options, command: &Command) -> Option<Result<(), Failure>> {
+    let chosen = async |target| direct::is_chosen(options, target).await.then_some(());
+    let deciding = match command {
+        Command::Approve(args) => args.deciding(Decision::Approve),
+        Command::Reject(args) => args.deciding(Decision::Reject),
+        Command::Publish(args) => args.deciding(Decision::Publish),
+        Command::Withdraw(args) => args.deciding(),
+        Command::Review(args) => {
+            let name = args.name.as_deref();
+            chosen(name.map_or(Target::Any, Target::Request)).await?;
+            return Some(direct::review::show(options, name, args.all).await);
+        }
+        Command::Submit(args) => {
+            chosen(Target::Place(&args.change.key)).await?;
+            return Some(direct::submit(options, args).await);
+        }
+        Command::Get(args) => {
+            let place = args.place.as_deref();
+            chosen(place.map_or(Target::Any, Target::Place)).await?;
+            let shown =
+                async { get::show(options, &Nodes::direct(options)?, &direct::place(place.unwrap_or("/"))?).await };
+            return Some(shown.await);
+        }
+        Command::Whoami => {
+            chosen(Target::Any).await?;
+            return Some(async { whoami::show(options, &Nodes::direct(options)?).await }.await);
+        }
+        _ => return None,
+    };
+    chosen(deciding.name.map_or(Target::Any, Target::Request)).await?;
+    Some(direct::review::decide(options, deciding).await)
 }

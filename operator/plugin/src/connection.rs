@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::path::PathBuf;
 
+use clap::builder::FalseyValueParser;
 use confman_api::causes::with_causes;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use k8s_openapi::NamespaceResourceScope;
@@ -85,6 +86,17 @@ pub(crate) struct Options {
         help_heading = "Nodes"
     )]
     pub(crate) token: Option<String>,
+    /// Use only the nodes at --url, whatever the kubeconfig says.
+    #[arg(long, global = true, env = "CONFMAN_NO_KUBERNETES", value_parser = FalseyValueParser::new(), help_heading = "Nodes")]
+    pub(crate) no_kubernetes: bool,
+}
+
+impl Options {
+    /// Whether an option is given that only makes sense with Kubernetes.
+    pub(crate) fn names_kubernetes(&self) -> bool {
+        let names = [&self.namespace, &self.context, &self.impersonate, &self.confman];
+        self.kubeconfig.is_some() || names.iter().any(|name| name.is_some())
+    }
 }
 
 /// A namespaced kind that can be read and watched.
@@ -110,10 +122,14 @@ pub(crate) struct Connection {
 impl Connection {
     /// Reads the kubeconfig; nothing is sent yet.
     pub(crate) fn open(options: &Options) -> Result<Self, Failure> {
+        if options.no_kubernetes {
+            return Err(Kind::Usage.because("this needs Kubernetes, and --no-kubernetes is set"));
+        }
         let loaded = kubeconfig::load(options.kubeconfig.as_deref(), options.context.as_deref());
         let mut config = loaded.map_err(|error| {
             Kind::Usage.because(format!(
-                "there is no Kubernetes to work with: {}.\nSet KUBECONFIG, or name one with --kubeconfig and --context",
+                "there is no Kubernetes to work with: {}.\nSet KUBECONFIG, or name one with --kubeconfig and --context. \
+                 Some commands work without it, given --url and --token or --api-key",
                 with_causes(&*error)
             ))
         })?;

@@ -1,11 +1,11 @@
 //! A value that no object of Kubernetes may hold, or has room for: it is written to the nodes, and the request names its digest.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use confman_api::client::{NewValue, Precondition};
+use confman_api::digest::Digest;
+use confman_api::value::{ConfigValue, ValueType};
 use confman_crds::PublishRequest;
-use serde_json::value::to_raw_value;
-use serde_json::{Value, json};
+use serde_json::json;
+use serde_json::value::RawValue;
 
 use crate::connection::Connection;
 use crate::failure::{Failure, Kind};
@@ -18,18 +18,25 @@ use crate::value::{Change, declared};
 pub(crate) async fn request(connection: &Connection, change: &Change) -> Result<PublishRequest, Failure> {
     let place = Place::find(connection, &change.key).await?;
     let (object, key) = declared(&place)?;
-    let value = new_value(&change.content()?)?;
+    let value = change
+        .value(false)?
+        .ok_or_else(|| Kind::Usage.because("a deletion has no draft"))?;
     let nodes = Nodes::at(connection, &place).await?;
-    tell_of_others(&nodes, &place).await?;
-    let written = nodes
-        .client
-        .write_draft(&place.namespace, place.key()?, value, Precondition::Any)
-        .await;
-    let written = written.map_err(|error| nodes.failure(&format!("write a draft of {}", place.path()), &error))?;
-    let draft = json!({"digest": written.digest});
+    let draft = json!({"digest": write(&nodes, &place, &value).await?});
     change
         .about
         .request(json!({"namespaceRef": {"name": object}, "key": key, "operation": "Put", "draft": draft}))
+}
+
+/// Writes the draft of a key, and returns its digest.
+pub(crate) async fn write(nodes: &Nodes, place: &Place, value: &ConfigValue) -> Result<Digest, Failure> {
+    tell_of_others(nodes, place).await?;
+    let written = nodes
+        .client
+        .write_draft(&place.namespace, place.key()?, new_value(value)?, Precondition::Any)
+        .await;
+    let written = written.map_err(|error| nodes.failure(&format!("write a draft of {}", place.path()), &error))?;
+    Ok(written.digest)
 }
 
 /// Whoever has written to a draft has a hand in what it becomes, also where all of it is replaced.
@@ -56,23 +63,17 @@ async fn tell_of_others(nodes: &Nodes, place: &Place) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The value that a spec would hold as `content`.
-fn new_value(content: &Value) -> Result<NewValue, Failure> {
-    let text = |member: &str| content[member].as_str().map(str::to_owned);
-    let unwritable =
-        |error: &dyn std::fmt::Display| Kind::Usage.because(format!("the value cannot be written: {error}"));
-    if let Some(text) = text("text") {
-        Ok(NewValue::Text(text))
-    } else if let Some(address) = text("secretRef") {
-        Ok(NewValue::SecretRef(address))
-    } else if let Some(bytes) = text("binary") {
-        let bytes = STANDARD.decode(bytes).map_err(|error| unwritable(&error))?;
-        Ok(NewValue::Binary(bytes))
-    } else {
-        // `json` is for null alone, which would be no member.
-        let json = to_raw_value(&content["value"]).map_err(|error| unwritable(&error))?;
-        Ok(NewValue::Json(json))
-    }
+fn new_value(value: &ConfigValue) -> Result<NewValue, Failure> {
+    let text = || value.json_string().unwrap_or_default().into_owned();
+    Ok(match value.value_type() {
+        ValueType::String => NewValue::Text(text()),
+        ValueType::SecretRef => NewValue::SecretRef(text()),
+        ValueType::Binary => NewValue::Binary(value.canonical_bytes().to_vec()),
+        ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
+            let unwritable = |error| Kind::Usage.because(format!("the value cannot be written: {error}"));
+            NewValue::Json(RawValue::from_string(value.to_json_text()).map_err(unwritable)?)
+        }
+    })
 }
 
 #[cfg(test)]
@@ -81,16 +82,18 @@ mod tests {
 
     #[test]
     fn a_draft_has_the_value_that_the_object_would_have() {
-        let written = |content: Value| match new_value(&content).expect("a value") {
+        let written = |value: Result<ConfigValue, _>| match new_value(&value.expect("a value")).expect("a value") {
             NewValue::Json(json) => format!("json {json}"),
             NewValue::Text(text) => format!("text {text}"),
             NewValue::Binary(bytes) => format!("binary {bytes:?}"),
             NewValue::SecretRef(address) => format!("address {address}"),
         };
-        assert_eq!(written(json!({"value": {"a": [1]}})), r#"json {"a":[1]}"#);
-        assert_eq!(written(json!({"json": "null"})), "json null");
-        assert_eq!(written(json!({"text": "1000"})), "text 1000");
-        assert_eq!(written(json!({"binary": "/w=="})), "binary [255]");
-        assert_eq!(written(json!({"secretRef": "env://TOKEN"})), "address env://TOKEN");
+        assert_eq!(written(ConfigValue::from_json_text("null")), "json null");
+        assert_eq!(written(ConfigValue::from_text("1000")), "text 1000");
+        assert_eq!(written(ConfigValue::from_base64("/w==")), "binary [255]");
+        assert_eq!(
+            written(ConfigValue::from_reference("env://TOKEN")),
+            "address env://TOKEN"
+        );
     }
 }

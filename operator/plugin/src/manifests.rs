@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use crate::failure::{Failure, Kind};
-use crate::value::read;
+use crate::files::read;
 
 const GROUP: &[u8] = b"confman.io/v1";
 
@@ -20,7 +20,7 @@ pub(crate) fn objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     }
     let mut objects = Vec::new();
     for file in files {
-        let bytes = read(&file)?;
+        let bytes = read(&file, u64::MAX)?;
         // Without the zero bytes, UTF-16 is found too.
         let narrow: Vec<u8> = bytes.iter().copied().filter(|byte| *byte != 0).collect();
         if narrow.windows(GROUP.len()).any(|window| window == GROUP) {

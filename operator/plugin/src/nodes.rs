@@ -18,7 +18,7 @@ use tokio::io::copy_bidirectional;
 use tokio::net::TcpListener;
 use tokio_rustls::rustls::pki_types::ServerName;
 
-use crate::connection::Connection;
+use crate::connection::{Connection, Options};
 use crate::credential;
 use crate::failure::{Failure, Kind, kubernetes};
 use crate::forwarded;
@@ -72,6 +72,20 @@ impl Nodes {
             Some(given) => Ok(nodes.using(given, None)),
             None => Box::pin(nodes.log_in(connection, cluster, place)).await,
         }
+    }
+
+    /// The nodes at `--url`, with the credential that was given.
+    pub(crate) fn direct(options: &Options) -> Result<Self, Failure> {
+        if options.url.is_empty() {
+            return Err(Kind::Usage.because("without Kubernetes, give --url or set CONFMAN_URL"));
+        }
+        let nodes = Self {
+            client: client(options, options.url.clone())?,
+            cluster: options.url.join(", "),
+            credential: Credential::Anonymous,
+            no_login: None,
+        };
+        Ok(nodes.using(credential::given(options).unwrap_or(Credential::Anonymous), None))
     }
 
     fn using(&self, credential: Credential, no_login: Option<Failure>) -> Self {
@@ -194,6 +208,11 @@ async fn connect(connection: &Connection, cluster: &ConfmanCluster) -> Result<Cl
     } else {
         options.url.clone()
     };
+    client(options, endpoints)
+}
+
+/// A client without a credential.
+fn client(options: &Options, endpoints: Vec<String>) -> Result<Client, Failure> {
     let ca_pem = options.ca_file.as_ref().map(|file| {
         let unreadable = |error| Kind::Usage.because(format!("--ca-file {}: {error}", file.display()));
         std::fs::read(file).map_err(unreadable)

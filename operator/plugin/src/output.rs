@@ -29,7 +29,7 @@ impl Format {
         match self {
             Self::Table | Self::Wide | Self::Markdown => write(&text()),
             Self::Json => write(&(serde_json::to_string_pretty(data).map_err(|error| unwritable(&error))? + "\n")),
-            Self::Yaml => write(&yaml(data)?),
+            Self::Yaml => write(&yaml(data, confman_api::yaml::of_json)?),
         }
     }
 
@@ -45,10 +45,15 @@ impl Format {
 }
 
 /// `data` as YAML that every reader takes for the same: kubectl reads YAML 1.1, to which a plain `no` is false.
-fn yaml(data: &impl Serialize) -> Result<String, Failure> {
+fn yaml(data: &impl Serialize, of_json: fn(&str) -> Option<String>) -> Result<String, Failure> {
     let json = serde_json::to_string(data).map_err(|error| unwritable(&error))?;
-    let yaml = confman_api::yaml::of_json(&json);
+    let yaml = of_json(&json);
     yaml.ok_or_else(|| Kind::Fault.because("the answer is nested too deeply for YAML: take -o json"))
+}
+
+/// `data` as YAML for Git, with text of several lines as block scalars.
+pub(crate) fn yaml_file(data: &impl Serialize) -> Result<String, Failure> {
+    yaml(data, confman_api::yaml::with_block_scalars)
 }
 
 fn unwritable(error: &dyn std::error::Error) -> Failure {
@@ -128,6 +133,6 @@ mod tests {
     fn a_text_that_looks_like_something_else_stays_a_text() {
         let data = json!({"value": {"country": "no", "code": "1_000"}, "text": "yes", "open": true});
         let expected = "open: true\ntext: \"yes\"\nvalue:\n  code: \"1_000\"\n  country: \"no\"\n";
-        assert_eq!(yaml(&data).as_deref(), Ok(expected));
+        assert_eq!(yaml_file(&data).as_deref(), Ok(expected));
     }
 }

@@ -39,7 +39,7 @@ impl Place {
     }
 
     /// Finds what `text` names, given every `ConfigNamespace` of the Kubernetes namespace.
-    fn among(namespaces: &[ConfigNamespace], text: &str) -> Result<Self, Failure> {
+    pub(crate) fn among(namespaces: &[ConfigNamespace], text: &str) -> Result<Self, Failure> {
         if text.starts_with('/') {
             return Self::by_path(namespaces, text);
         }

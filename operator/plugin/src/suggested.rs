@@ -53,6 +53,10 @@ pub(crate) fn given(command: &Command, matches: &ArgMatches) -> String {
             "namespace" => "-n".to_owned(),
             name => format!("--{name}"),
         };
+        if !argument.get_action().takes_values() {
+            given.extend([" ", &name]);
+            continue;
+        }
         for value in matches.get_raw(id).into_iter().flatten() {
             given.extend([" ", &name, " ", &quoted(&value.to_string_lossy())]);
         }

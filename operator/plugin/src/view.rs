@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
-use confman_api::value::{ConfigValue, ValueType};
+use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, PublishRequest};
 use confman_translate::config_set;
 use kube::ResourceExt as _;
@@ -15,7 +15,7 @@ use crate::failure::{Failure, Kind};
 use crate::nodes::{Nodes, all};
 use crate::output::tell;
 use crate::place::Place;
-use crate::value::About;
+use crate::value::{About, content};
 
 /// The effective values of one namespace.
 pub(crate) struct View {
@@ -34,10 +34,22 @@ impl View {
             Some(_) => (place.as_namespace()?, None),
             None => (place.namespace, place.object.map(|(name, _)| name)),
         };
+        let view = Self::of_nodes(&nodes, path).await?;
+        Ok(Self { object, ..view })
+    }
+
+    /// Of the namespace at `path`, without Kubernetes.
+    pub(crate) async fn of_nodes(nodes: &Nodes, path: NamespacePath) -> Result<Self, Failure> {
         let values = all(async |paging| nodes.client.effective(&path, &paging).await).await;
         let values = values.map_err(|error| nodes.failure(&format!("read {path}"), &error))?;
         let values = values.into_iter().map(|value| (value.key.clone(), value)).collect();
+        let object = None;
         Ok(Self { path, object, values })
+    }
+
+    /// The value of `key`, unless it is inherited.
+    pub(crate) fn own_value(&self, key: &ConfigKey) -> Option<&EffectiveValueView> {
+        self.values.get(key).filter(|live| live.origin == self.path)
     }
 
     /// The values that it does not inherit.
@@ -75,7 +87,7 @@ impl View {
             }
         }
         let change = |(key, value): (&ConfigKey, &Option<ConfigValue>)| {
-            let live = self.values.get(key).filter(|live| live.origin == self.path);
+            let live = self.own_value(key);
             let mut change = value.as_ref().map_or_else(|| json!({"operation": "Delete"}), content);
             change["key"] = json!(key);
             change["expectedVersion"] = json!(live.map_or(0, |live| live.version));
@@ -83,17 +95,5 @@ impl View {
         };
         let changes: Vec<Value> = changes.iter().map(change).collect();
         About::default().request(json!({"namespaceRef": {"name": object}, "changes": changes, "reason": reason}))
-    }
-}
-
-/// The field of a change that holds `value` exactly.
-fn content(value: &ConfigValue) -> Value {
-    match value.value_type() {
-        ValueType::Binary => json!({"binary": value.json_string()}),
-        ValueType::SecretRef => json!({"secretRef": value.json_string()}),
-        ValueType::String => json!({"text": value.json_string()}),
-        ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
-            json!({"json": value.to_json_text()})
-        }
     }
 }

@@ -74,3 +74,39 @@ fn a_manifest_is_rendered_without_a_cluster() {
     assert!(output.status.success(), "{output:?}");
     insta::assert_snapshot!(String::from_utf8_lossy(&output.stdout));
 }
+
+#[test]
+fn a_mounted_config_map_is_rendered_as_a_config_set_with_block_scalars() {
+    let volume = tempfile::tempdir().expect("a temporary folder");
+    let (path, link) = (|name: &str| volume.path().join(name), std::os::unix::fs::symlink);
+    std::fs::create_dir(path("..2026")).expect("a folder can be made");
+    link("..2026".to_owned(), path("..data")).expect("a link can be made");
+    for (name, bytes) in [
+        (".env", &b"A=1"[..]),
+        ("app.yaml", b"a: 1\nb: no\n"),
+        ("logo", b"\x89\0"),
+    ] {
+        std::fs::write(path("..2026").join(name), bytes).expect("it can be written");
+        link(format!("..data/{name}"), path(name)).expect("a link can be made");
+    }
+    let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-confman"));
+    let command = command.args(["render", "shop", "--from-file"]).arg(volume.path());
+    let output = command.env("KUBECONFIG", "/nowhere").output().expect("it can be run");
+    assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+    let expected = r#"apiVersion: confman.io/v1alpha1
+kind: ConfigSet
+metadata:
+  name: shop
+spec:
+  namespaceRef:
+    name: shop
+  values:
+    ".env": "A=1"
+    app.yaml: |
+      a: 1
+      b: no
+  binaryValues:
+    logo: "iQA="
+"#;
+    assert_eq!(String::from_utf8_lossy(&output.stdout), expected);
+}

@@ -5,6 +5,7 @@ mod cluster;
 mod config_sets;
 mod elsewhere;
 mod governance;
+mod imports;
 mod login;
 mod people;
 mod proxies;

@@ -55,7 +55,8 @@ fn entries(spec: &ConfigSetSpec) -> Vec<(&'static str, KeyChange)> {
     all
 }
 
-fn has_null(value: &Value) -> bool {
+/// Whether `value` is or has a null.
+pub fn has_null(value: &Value) -> bool {
     match value {
         Value::Null => true,
         Value::Array(items) => items.iter().any(has_null),

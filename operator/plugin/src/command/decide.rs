@@ -11,6 +11,7 @@ use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
+use super::direct::review::Deciding;
 use super::review::waits_for;
 use crate::connection::{Connection, Object};
 use crate::difference::{Difference, also_changes, describe};
@@ -54,6 +55,17 @@ impl Consent {
             remark: Remark { comment, patience },
         }
     }
+
+    /// The same for the nodes alone.
+    pub(super) fn deciding(&self, decision: Decision) -> Deciding<'_> {
+        Deciding {
+            decision,
+            name: self.name.as_deref(),
+            digest: self.digest.as_deref(),
+            asks: !self.yes,
+            remark: &self.remark,
+        }
+    }
 }
 
 /// What is said beside a decision, and how long to wait for the cluster.
@@ -61,7 +73,7 @@ impl Consent {
 pub(crate) struct Remark {
     /// Why: the others read it, and so does the audit trail.
     #[arg(short = 'm', long)]
-    comment: Option<String>,
+    pub(super) comment: Option<String>,
     #[command(flatten)]
     patience: Patience,
 }
@@ -104,7 +116,7 @@ async fn run_request(connection: &Connection, consent: &Consent, decision: Decis
 }
 
 /// Nobody agrees to what they were not shown. `how` it can be read.
-fn unread(decision: Decision, name: &str, digest: &str, how: &str) -> Failure {
+pub(super) fn unread(decision: Decision, name: &str, digest: &str, how: &str) -> Failure {
     let word = decision.name().to_lowercase();
     Kind::Refused.because(format!(
         "the change above is cut. Read all of it first ({how}), then say so:\n  {KUBECTL_CONFMAN} {word} {name} --digest {digest}"
@@ -112,7 +124,7 @@ fn unread(decision: Decision, name: &str, digest: &str, how: &str) -> Failure {
 }
 
 /// Refuses where the caller has `read` something else than what waits now.
-fn is_read(read: Option<&str>, name: &str, digest: &str) -> Result<(), Failure> {
+pub(super) fn is_read(read: Option<&str>, name: &str, digest: &str) -> Result<(), Failure> {
     match read {
         Some(read) if read != digest => Err(Kind::Refused.because(format!(
             "you have read {read}, but {name} is {digest}.\nRead it again: {KUBECTL_CONFMAN} review {name}"
@@ -142,7 +154,7 @@ pub(crate) fn digest_of(object: &PublishRequest) -> String {
 }
 
 /// Asks the person at the terminal.
-fn is_confirmed(decision: Decision, name: &str, digest: &str) -> Result<bool, Failure> {
+pub(super) fn is_confirmed(decision: Decision, name: &str, digest: &str) -> Result<bool, Failure> {
     let word = decision.name().to_lowercase();
     if !io::stdin().is_terminal() {
         return Err(Kind::Usage.because(format!(

@@ -12,7 +12,7 @@ use confman_api::value::ValueType;
 use serde_json::json;
 
 use crate::candidates;
-use crate::connection::Connection;
+use crate::connection::{Connection, Options};
 use crate::failure::{Failure, Kind};
 use crate::nodes::{Nodes, all};
 use crate::output::{write, write_raw};
@@ -26,21 +26,25 @@ use crate::text::{excerpt, plain};
 pub(crate) struct Get {
     /// A key, or a namespace for everything that it sees; the only one here when not given.
     #[arg(value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
-    place: Option<String>,
+    pub(super) place: Option<String>,
 }
 
 /// Prints a value and nothing else, so that it can be used; -o wide says where it comes from.
 pub(crate) async fn run(connection: &Connection, args: &Get) -> Result<(), Failure> {
     let place = Place::find_or_all(connection, args.place.as_deref()).await?;
-    let nodes = Nodes::at(connection, &place).await?;
+    show(&connection.options, &Nodes::at(connection, &place).await?, &place).await
+}
+
+/// The same with these nodes.
+pub(super) async fn show(options: &Options, nodes: &Nodes, place: &Place) -> Result<(), Failure> {
     let what = format!("read {}", place.path());
     let Some(key) = &place.key else {
-        return list(connection, &nodes, &place.namespace).await;
+        return list(options, nodes, &place.namespace).await;
     };
     let value = nodes.client.effective_value(&place.namespace, key).await;
     if let (Err(ClientError::Unreadable(_)), Ok(namespace)) = (&value, place.as_namespace()) {
         // It is a namespace that no object here declares, and the answer was a page of what it sees.
-        return list(connection, &nodes, &namespace).await;
+        return list(options, nodes, &namespace).await;
     }
     let Some(value) = value.map_err(|error| nodes.failure(&what, &error))? else {
         return Err(Kind::NotFound.because(format!(
@@ -49,20 +53,22 @@ pub(crate) async fn run(connection: &Connection, args: &Get) -> Result<(), Failu
             place.namespace
         )));
     };
-    let output = connection.options.output;
+    let output = options.output;
     if output.is_wide() || output.is_data() {
         return output.print(&value, || table(std::slice::from_ref(&value)));
     }
     write_value(&value)
 }
 
-async fn list(connection: &Connection, nodes: &Nodes, namespace: &NamespacePath) -> Result<(), Failure> {
+async fn list(options: &Options, nodes: &Nodes, namespace: &NamespacePath) -> Result<(), Failure> {
     let values = all(async |paging| nodes.client.effective(namespace, &paging).await).await;
     let values = values.map_err(|error| nodes.failure(&format!("read {namespace}"), &error))?;
-    connection.print(&json!({"items": values}), || match values.as_slice() {
-        [] => format!("{namespace} has no values.\n"),
-        values => table(values),
-    })
+    options
+        .output
+        .print(&json!({"items": values}), || match values.as_slice() {
+            [] => format!("{namespace} has no values.\n"),
+            values => table(values),
+        })
 }
 
 fn write_value(value: &EffectiveValueView) -> Result<(), Failure> {

@@ -21,10 +21,10 @@ use crate::suggested::KUBECTL_CONFMAN;
 pub(crate) struct Review {
     /// Show this one; looser governance as namespace/NAME or cluster/NAME.
     #[arg(add = ArgValueCandidates::new(candidates::decidable))]
-    name: Option<String>,
+    pub(super) name: Option<String>,
     /// List every open request, also those that wait for others.
     #[arg(short, long, conflicts_with = "name")]
-    all: bool,
+    pub(super) all: bool,
 }
 
 /// Shows them.

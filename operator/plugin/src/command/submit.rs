@@ -25,11 +25,11 @@ const MOST_ALIKE: u32 = 100;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Submit {
     #[command(flatten)]
-    change: Change,
+    pub(super) change: Change,
     /// Write the value to the nodes as a draft, and ask for that: no object of Kubernetes holds it then. For secrets, and for more than
     /// 128 KiB
     #[arg(long, conflicts_with = "delete")]
-    draft: bool,
+    pub(super) draft: bool,
     #[command(flatten)]
     pub(crate) wait: Wait,
 }
@@ -49,10 +49,10 @@ pub(crate) struct How {
 pub(crate) struct Wait {
     /// Wait until it is published. It fails if somebody rejects it.
     #[arg(short, long)]
-    wait: bool,
+    pub(super) wait: bool,
     /// Longest wait, such as 30m; for ever when not given.
     #[arg(long, requires = "wait", value_parser = parse_duration)]
-    timeout: Option<Duration>,
+    pub(super) timeout: Option<Duration>,
 }
 
 /// Submits it.

@@ -2,7 +2,7 @@
 
 use confman_api::whoami::{CredentialKind, WhoamiView};
 
-use crate::connection::Connection;
+use crate::connection::{Connection, Options};
 use crate::failure::Failure;
 use crate::nodes::Nodes;
 use crate::request::labelled;
@@ -11,9 +11,13 @@ use crate::text::plain;
 
 /// Prints subject, kind and roles; with -o json or yaml the node's answer.
 pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
-    let nodes = Nodes::of(connection, None).await?;
+    show(&connection.options, &Nodes::of(connection, None).await?).await
+}
+
+/// The same with these nodes.
+pub(super) async fn show(options: &Options, nodes: &Nodes) -> Result<(), Failure> {
     let caller = nodes.whoami().await?;
-    connection.print(&caller, || render(&caller))
+    options.output.print(&caller, || render(&caller))
 }
 
 fn render(caller: &WhoamiView) -> String {

@@ -6,6 +6,7 @@ use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Preconditions};
 
 use super::decide::{Remark, decide, digest_of};
+use super::direct::review::Deciding;
 use crate::connection::Connection;
 use crate::failure::{Failure, kubernetes};
 use crate::person::Person;
@@ -21,6 +22,19 @@ pub(crate) struct Withdraw {
     name: Option<String>,
     #[command(flatten)]
     remark: Remark,
+}
+
+impl Withdraw {
+    /// The same for the nodes alone.
+    pub(super) fn deciding(&self) -> Deciding<'_> {
+        Deciding {
+            decision: Decision::Withdraw,
+            name: self.name.as_deref(),
+            digest: None,
+            asks: false,
+            remark: &self.remark,
+        }
+    }
 }
 
 /// Whatever its content is, it is the caller's own.

@@ -1,0 +1,165 @@
+//! Commands against the nodes at `--url`, without Kubernetes: requests are made and decided over HTTP.
+
+pub(super) mod review;
+
+use std::time::Duration;
+
+use confman_api::change_set::KeyChangeBody;
+use confman_api::ids::NamespacePath;
+use confman_api::internal::RequestState;
+use confman_api::publish_request::{OpenRequestBody, PublishRequestView};
+use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use tokio::time::{sleep, timeout};
+
+use super::submit::{Submit, Wait};
+use crate::connection::{Connection, Options};
+use crate::failure::{Failure, Kind};
+use crate::nodes::Nodes;
+use crate::output::tell;
+use crate::place::Place;
+use crate::text::plain;
+use crate::{credential, draft, warnings};
+
+/// How long Kubernetes has to say whether it knows the target.
+const PROBE: Duration = Duration::from_secs(10);
+/// How often `--wait` reads the request.
+const POLL: Duration = Duration::from_secs(1);
+
+/// What a command is about.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Target<'a> {
+    /// A namespace to import or export.
+    Namespace(&'a str),
+    /// A key, or a namespace to read.
+    Place(&'a str),
+    /// A request.
+    Request(&'a str),
+    /// Nothing is named.
+    Any,
+}
+
+/// Whether a command goes to the nodes alone. `--url` with a credential also serves commands that work through Kubernetes,
+/// so whatever Kubernetes has an object for stays there.
+pub(super) async fn is_chosen(options: &Options, target: Target<'_>) -> bool {
+    if options.no_kubernetes {
+        return true;
+    }
+    let names_object = match target {
+        Target::Namespace(name) | Target::Place(name) => !name.starts_with('/'),
+        Target::Request(name) => name.contains('/'),
+        Target::Any => false,
+    };
+    if options.url.is_empty() || credential::given(options).is_none() || options.names_kubernetes() {
+        return false;
+    }
+    if matches!(target, Target::Namespace(_)) && !names_object {
+        return true;
+    }
+    let Ok(connection) = Connection::open(options) else {
+        return true;
+    };
+    if names_object {
+        return false;
+    }
+    if let Ok(Ok(is_known)) = timeout(PROBE, is_in_kubernetes(&connection, target)).await {
+        return !is_known;
+    }
+    tell("Confman's objects cannot be read from Kubernetes, so only --url is used; --no-kubernetes skips this check");
+    true
+}
+
+async fn is_in_kubernetes(connection: &Connection, target: Target<'_>) -> Result<bool, Failure> {
+    match target {
+        Target::Place(path) => {
+            let place = Place::among(&connection.list().await?, path);
+            Ok(place.is_ok_and(|place| place.object.is_some()))
+        }
+        Target::Request(name) => {
+            let requests = connection.list::<PublishRequest>().await?;
+            let has_object = requests
+                .iter()
+                .any(|request| request.metadata.name.as_deref() == Some(name));
+            let is_http_id = name
+                .strip_prefix("pr-")
+                .is_some_and(|index| index.parse::<u64>().is_ok());
+            Ok(has_object || (!is_http_id && !requests.is_empty()))
+        }
+        Target::Namespace(_) | Target::Any => Ok(!connection.list::<ConfigNamespace>().await?.is_empty()
+            || !connection.list::<ConfmanCluster>().await?.is_empty()),
+    }
+}
+
+/// A key or a namespace by its whole path.
+pub(super) fn place(text: &str) -> Result<Place, Failure> {
+    if !text.starts_with('/') {
+        return Err(Kind::Usage.because(format!("without Kubernetes, give the whole path, such as /{text}")));
+    }
+    Place::among(&[], text)
+}
+
+/// A namespace by its whole path.
+pub(super) fn namespace(text: &str) -> Result<NamespacePath, Failure> {
+    place(text)?.as_namespace()
+}
+
+/// Submits the change of one key.
+pub(super) async fn submit(options: &Options, args: &Submit) -> Result<(), Failure> {
+    let (place, about) = (place(&args.change.key)?, &args.change.about);
+    if let Some(name) = about.on_behalf_of.iter().find(|name| !name.contains(':')) {
+        return Err(Kind::Usage.because(format!(
+            "without Kubernetes, --on-behalf-of takes a subject as `whoami` prints it, such as user:corp/{name}"
+        )));
+    }
+    let (value, nodes) = (args.change.value(!args.draft)?, Nodes::direct(options)?);
+    let change = KeyChangeBody::of(place.key()?.clone(), value.as_ref());
+    let mut body = OpenRequestBody {
+        expected_version: about.expected_version,
+        reason: about.reason.clone(),
+        on_behalf_of: about.on_behalf_of.iter().cloned().collect(),
+        ..OpenRequestBody::new(place.namespace.clone(), change.key, change.operation)
+    };
+    match value.filter(|_| args.draft) {
+        Some(value) => body.draft = Some(draft::write(&nodes, &place, &value).await?),
+        None => {
+            (body.value, body.text, body.binary, body.secret_ref) =
+                (change.value, change.text, change.binary, change.secret_ref);
+        }
+    }
+    let opened = nodes.client.open_request(&body).await;
+    let opened = opened.map_err(|error| nodes.failure(&format!("submit {}", place.path()), &error))?;
+    submitted(options, &nodes, opened, args.wait).await
+}
+
+/// Says what a new request waits for, and with `wait` what becomes of it.
+pub(super) async fn submitted(
+    options: &Options,
+    nodes: &Nodes,
+    opened: PublishRequestView,
+    wait: Wait,
+) -> Result<(), Failure> {
+    // Only a read tells who can approve. The request is open whether or not that works.
+    let mut request = review::read(nodes, opened.id.as_str()).await.unwrap_or(opened);
+    warnings::tell_all(&warnings::of_answer(&request.warnings));
+    let is_open =
+        |request: &PublishRequestView| matches!(request.state, RequestState::PendingReview | RequestState::Approved);
+    if wait.wait && is_open(&request) {
+        let standing = plain(&review::standing(&request));
+        tell(&standing);
+        let decided = async {
+            while is_open(&request) {
+                sleep(POLL).await;
+                match review::read(nodes, request.id.as_str()).await {
+                    Ok(read) => request = read,
+                    Err(failure) if failure.kind == Kind::Fault => {}
+                    Err(failure) => return Err(failure),
+                }
+            }
+            Ok(())
+        };
+        let late = |_| Kind::Unfinished.because(format!("this takes longer than was waited for: {standing}"));
+        timeout(wait.timeout.unwrap_or(Duration::MAX), decided)
+            .await
+            .map_err(late)??;
+    }
+    review::print_outcome(options, &request, None)
+}

@@ -1,0 +1,274 @@
+//! Reading and deciding about requests on the nodes.
+
+use std::collections::BTreeSet;
+
+use confman_api::client::RequestFilter;
+use confman_api::ids::RequestId;
+use confman_api::internal::RequestState;
+use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
+use confman_translate::changes;
+use serde_json::json;
+
+use crate::command::decide::{Remark, is_confirmed, is_read, unread};
+use crate::connection::Options;
+use crate::difference::impact_text;
+use crate::failure::{Failure, Kind};
+use crate::nodes::{Nodes, all};
+use crate::output::write;
+use crate::request::{diff_lines, labelled};
+use crate::suggested::KUBECTL_CONFMAN;
+use crate::table::Table;
+use crate::text::{excerpt, plain};
+use crate::verdict::Decision;
+use crate::warnings;
+
+/// A decision as the command line gives it.
+pub(in crate::command) struct Deciding<'a> {
+    pub(in crate::command) decision: Decision,
+    pub(in crate::command) name: Option<&'a str>,
+    /// The digest that the caller has read.
+    pub(in crate::command) digest: Option<&'a str>,
+    /// Whether to show the request and ask.
+    pub(in crate::command) asks: bool,
+    pub(in crate::command) remark: &'a Remark,
+}
+
+pub(super) async fn read(nodes: &Nodes, name: &str) -> Result<PublishRequestView, Failure> {
+    let id = RequestId::parse(name).map_err(|error| Kind::Usage.because(format!("{name}: {error}")))?;
+    let found = nodes.client.publish_request(&id).await;
+    let found = found.map_err(|error| nodes.failure(&format!("read request {name}"), &error))?;
+    found.ok_or_else(|| {
+        Kind::NotFound.because(format!(
+            "there is no request {name}, or you hold no role there.\n`{KUBECTL_CONFMAN} review --all` lists those that are open"
+        ))
+    })
+}
+
+/// The open requests that match `filter`, oldest first.
+async fn open(nodes: &Nodes, mut filter: RequestFilter) -> Result<Vec<PublishRequestItem>, Failure> {
+    let mut items = Vec::new();
+    for state in [RequestState::PendingReview, RequestState::Approved] {
+        filter.state = Some(state);
+        let found = all(async |paging| nodes.client.publish_requests(&filter, &paging).await).await;
+        items.extend(found.map_err(|error| nodes.failure("list the requests", &error))?);
+    }
+    items.sort_by_key(|item| item.submitted_at);
+    Ok(items)
+}
+
+/// Shows the request `name`, or lists those that wait for the caller or for `anyone`.
+pub(in crate::command) async fn show(options: &Options, name: Option<&str>, anyone: bool) -> Result<(), Failure> {
+    let nodes = Nodes::direct(options)?;
+    if let Some(name) = name {
+        let request = read(&nodes, name).await?;
+        return options.output.print(&request, || describe(&request));
+    }
+    let filter = RequestFilter {
+        waiting_for_me: !anyone,
+        ..RequestFilter::default()
+    };
+    let items = open(&nodes, filter).await?;
+    options
+        .output
+        .print(&json!({"items": items}), || match (items.is_empty(), anyone) {
+            (true, true) => "No request is open.\n".to_owned(),
+            (true, false) => "Nothing waits for you. --all lists what waits for others.\n".to_owned(),
+            (false, _) => format!("{}\nRead one: {KUBECTL_CONFMAN} review REQUEST\n", table(&items)),
+        })
+}
+
+fn table(items: &[PublishRequestItem]) -> Table {
+    let mut table = Table::new(&[
+        "REQUEST",
+        "KEY",
+        "OPERATION",
+        "STATE",
+        "APPROVALS",
+        "REQUESTED BY",
+        "REASON",
+    ]);
+    for item in items {
+        let subject = match (&item.key, item.keys) {
+            (Some(key), _) => item.namespace.join(key),
+            (None, Some(count)) => format!("{} ({count} keys)", item.namespace),
+            (None, None) => item.namespace.to_string(),
+        };
+        table.row([
+            item.id.to_string().into(),
+            subject.into(),
+            format!("{:?}", item.operation).into(),
+            item.state.to_string().into(),
+            format!("{} of {}", item.approvers.len(), item.required_approvals).into(),
+            item.requested_by.to_string().into(),
+            excerpt(item.reason.as_deref().unwrap_or_default(), 40).into(),
+        ]);
+    }
+    table
+}
+
+fn joined(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let items: Vec<_> = items.into_iter().map(|item| item.to_string()).collect();
+    items.join(", ")
+}
+
+/// Everything that a reviewer should read, the change last.
+fn describe(request: &PublishRequestView) -> String {
+    let subject = match (&request.key, request.changes.len()) {
+        (Some(key), _) => request.namespace.join(key),
+        (None, 0) => request.namespace.to_string(),
+        (None, count) => format!("{} ({count} keys)", request.namespace),
+    };
+    let operations = request.changes.iter().map(|change| change.operation);
+    let operations: BTreeSet<_> = operations
+        .chain([request.operation])
+        .map(|it| format!("{it:?}"))
+        .collect();
+    let review = request.review.as_ref();
+    let is_open = matches!(request.state, RequestState::PendingReview | RequestState::Approved);
+    let last_version = review.and_then(|review| review.last_version);
+    let moved = request
+        .key
+        .iter()
+        .filter(|_| is_open && last_version.is_some_and(|last| last != request.base_version));
+    let outdated = review.iter().flat_map(|review| &review.outdated_keys).chain(moved);
+    let others = request.contributors.iter().filter(|who| **who != request.requested_by);
+    let head = labelled([
+        ("Request", request.id.to_string()),
+        ("Key", subject),
+        ("Operation", joined(operations)),
+        ("Type", joined(request.value_type)),
+        ("State", request.state.to_string()),
+        ("Outdated", joined(outdated)),
+        ("Requested by", request.requested_by.to_string()),
+        ("Contributors", joined(others)),
+        ("Reason", request.reason.clone().unwrap_or_default()),
+        ("Approvals", approvals(request, "")),
+        (
+            "Also changes",
+            joined(review.and_then(|it| it.impact.as_ref()).map(impact_text)),
+        ),
+        ("Digest", request.digest.to_string()),
+    ]);
+    let diff = review.and_then(|review| review.diff.as_ref());
+    let diff = diff_lines(&diff.map(changes::all).unwrap_or_default());
+    format!(
+        "{head}\n{diff}{}",
+        warnings::text(&warnings::of_answer(&request.warnings))
+    )
+}
+
+/// `0 of 1; user:bob can approve`, with `unit` after the count.
+fn approvals(request: &PublishRequestView, unit: &str) -> String {
+    let Some(review) = &request.review else {
+        return format!("{} of {}{unit}", request.approvers.len(), request.required_approvals);
+    };
+    let counted = format!(
+        "{} of {}{unit}",
+        review.approvals_counted.len(),
+        review.approvals_needed
+    );
+    if review.eligible_approvers.is_empty() {
+        return counted;
+    }
+    format!("{counted}; {} can approve", joined(&review.eligible_approvers))
+}
+
+/// Where a request stands, in one line.
+pub(super) fn standing(request: &PublishRequestView) -> String {
+    let id = &request.id;
+    match (request.state, request.published_version) {
+        (RequestState::PendingReview, _) => format!("{id}: {}", approvals(request, " approvals")),
+        (RequestState::Approved, _) => {
+            format!("{id}: approved. A publisher puts it live: {KUBECTL_CONFMAN} publish {id}")
+        }
+        (RequestState::Published, Some(version)) if request.key.is_some() => {
+            format!("{id}: published as version {version}")
+        }
+        (RequestState::Published, _) => format!("{id}: published"),
+        (RequestState::Rejected, _) => format!("{id}: rejected"),
+        (RequestState::Withdrawn, _) => format!("{id}: withdrawn"),
+        (RequestState::Superseded, _) => format!("{id}: superseded; a key changed meanwhile, so nothing was published"),
+    }
+}
+
+/// Prints where a request stands. It fails if the request has ended unpublished, unless that was the caller's `decision`.
+pub(super) fn print_outcome(
+    options: &Options,
+    request: &PublishRequestView,
+    decision: Option<Decision>,
+) -> Result<(), Failure> {
+    let has_failed = matches!(
+        request.state,
+        RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded
+    );
+    if has_failed && !matches!(decision, Some(Decision::Reject | Decision::Withdraw)) {
+        return Err(Kind::Refused.because(standing(request)));
+    }
+    options.output.print(request, || plain(&standing(request)) + "\n")
+}
+
+/// Shows the request, asks, and sends the digest of exactly what was shown.
+pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -> Result<(), Failure> {
+    let (nodes, decision) = (Nodes::direct(options)?, given.decision);
+    let name = match given.name {
+        Some(name) => name.to_owned(),
+        None => only_one(&nodes, decision).await?,
+    };
+    let request = read(&nodes, &name).await?;
+    let digest = request.digest.to_string();
+    is_read(given.digest, &name, &digest)?;
+    if !matches!(request.state, RequestState::PendingReview | RequestState::Approved) {
+        return Err(Kind::Refused.because(format!("{name} is {}: nothing can be decided any more", request.state)));
+    }
+    if given.asks {
+        write(&describe(&request))?;
+        let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
+        if diff.is_none_or(|diff| diff.truncated) && given.digest.is_none() && decision != Decision::Reject {
+            let how = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
+            return Err(unread(decision, &name, &digest, &how));
+        }
+        if !is_confirmed(decision, &name, &digest)? {
+            return Err(Kind::Refused.because("nothing was decided"));
+        }
+    } else if decision != Decision::Withdraw {
+        warnings::tell_all(&warnings::of_answer(&request.warnings));
+    }
+    let (client, id, comment) = (&nodes.client, &request.id, given.remark.comment.as_deref());
+    let decided = match decision {
+        Decision::Approve => client.approve(id, request.digest, comment).await,
+        Decision::Publish => client.publish(id, request.digest, comment).await,
+        Decision::Reject => client.reject(id, Some(request.digest), comment).await,
+        Decision::Withdraw => client.withdraw(id, Some(request.digest), comment).await,
+    };
+    let what = format!("{} {name}", decision.name().to_lowercase());
+    print_outcome(
+        options,
+        &decided.map_err(|error| nodes.failure(&what, &error))?,
+        Some(decision),
+    )
+}
+
+/// The only request that `decision` can be about.
+async fn only_one(nodes: &Nodes, decision: Decision) -> Result<String, Failure> {
+    let mut filter = RequestFilter::default();
+    let what = if decision == Decision::Withdraw {
+        filter.submitter = Some(nodes.whoami().await?.principal);
+        "of yours is open"
+    } else {
+        filter.waiting_for_me = true;
+        "waits for you"
+    };
+    let mut items = open(nodes, filter).await?;
+    let is_approved = |item: &PublishRequestItem| item.state == RequestState::Approved;
+    items.retain(|item| decision == Decision::Withdraw || is_approved(item) == (decision == Decision::Publish));
+    match items.as_slice() {
+        [only] => Ok(only.id.to_string()),
+        [] => Err(Kind::NotFound.because(format!(
+            "no request {what}.\n`{KUBECTL_CONFMAN} review --all` lists every open one"
+        ))),
+        several => Err(Kind::Usage.because(format!(
+            "more than one request {what}: name one of {}",
+            joined(several.iter().map(|item| &item.id))
+        ))),
+    }
+}

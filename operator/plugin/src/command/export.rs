@@ -1,0 +1,308 @@
+//! `export`: the keys of a namespace as a file or a directory, the inverse of `import`.
+
+use std::io::{self, IsTerminal as _, Write as _};
+use std::path::{Path, PathBuf};
+
+use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::value::{ConfigValue, ValueType};
+use confman_formats::export::{self, Values};
+use confman_formats::options::{Arrays, separator};
+use confman_formats::write::dotenv::{self, Dialect};
+use confman_formats::write::properties;
+use confman_formats::{Flattening, Format};
+use serde_json::Value;
+
+use super::direct::{self, Target};
+use crate::connection::{Connection, Options};
+use crate::failure::{Failure, Kind};
+use crate::files::choice;
+use crate::nodes::{Nodes, value_of};
+use crate::output::{self, tell, write_raw, yaml_file};
+use crate::text::plain;
+use crate::view::View;
+
+/// What, and in which form.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub(crate) struct Export {
+    /// Name of the `ConfigNamespace`, or the path of a namespace.
+    #[arg(value_name = "NAMESPACE")]
+    name: String,
+    /// The format. Default: that of --to-file, else yaml.
+    #[arg(long, value_parser = choice::<Format>())]
+    format: Option<Format>,
+    /// Write this file instead of standard output.
+    #[arg(long, value_name = "FILE")]
+    to_file: Option<PathBuf>,
+    /// Write one file for each key into this directory.
+    #[arg(long, value_name = "DIRECTORY", conflicts_with_all = ["format", "to_file", "flatten"])]
+    to_directory: Option<PathBuf>,
+    /// Export the value of this key as the whole file.
+    #[arg(long, value_parser = ConfigKey::parse, conflicts_with = "flatten")]
+    key: Option<ConfigKey>,
+    /// The separator that the keys were flattened with: they are nested again.
+    #[arg(long, value_name = "SEPARATOR", value_parser = separator)]
+    flatten: Option<String>,
+    /// How arrays were flattened.
+    #[arg(long, value_parser = choice::<Arrays>(), requires = "flatten")]
+    arrays: Option<Arrays>,
+    /// The Consul folder to put the keys in.
+    #[arg(long, value_name = "FOLDER")]
+    prefix: Option<String>,
+    /// Who reads a dotenv file. Default: sh.
+    #[arg(long, value_parser = choice::<Dialect>())]
+    dialect: Option<Dialect>,
+    /// Include inherited values.
+    #[arg(long)]
+    effective: bool,
+}
+
+/// Writes the namespace's own values.
+pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure> {
+    let view = if direct::is_chosen(options, Target::Namespace(&args.name)).await {
+        View::of_nodes(&Nodes::direct(options)?, direct::namespace(&args.name)?).await?
+    } else {
+        View::read(&Connection::open(options)?, &args.name).await?
+    };
+    let (mut values, mut is_sensitive) = (Values::new(), false);
+    for live in view
+        .values
+        .values()
+        .filter(|live| args.effective || live.origin == view.path)
+    {
+        if args.key.as_ref().is_none_or(|key| *key == live.key) {
+            values.insert(live.key.clone(), value_of(live.value.get(), live.value_type)?);
+            is_sensitive |= live.sensitive;
+        }
+    }
+    if let (Some(key), true) = (&args.key, values.is_empty()) {
+        let path = view.path.join(key);
+        return Err(Kind::NotFound.because(format!("{path} has no value; --effective includes inherited ones")));
+    }
+    if is_sensitive {
+        tell("warning: the export has sensitive values");
+    }
+    if let Some(directory) = &args.to_directory {
+        return write_directory(directory, &values, is_sensitive);
+    }
+    let bytes = content(args, format(options, args, &values), &values, &view.path)?;
+    match &args.to_file {
+        Some(file) => write_file(file, &bytes, is_sensitive),
+        None if io::stdout().is_terminal() => write_raw(plain(&String::from_utf8_lossy(&bytes)).as_bytes()),
+        None => write_raw(&bytes),
+    }
+}
+
+fn format(options: &Options, args: &Export, values: &Values) -> Format {
+    let is_file = args.key.is_some() && values.values().all(|value| value.json_string().is_some());
+    let named = || Format::of_file(args.to_file.as_ref()?.to_str()?);
+    let printed = if options.output == output::Format::Json {
+        Format::Json
+    } else {
+        Format::Yaml
+    };
+    args.format
+        .or(is_file.then_some(Format::Raw))
+        .or_else(named)
+        .unwrap_or(printed)
+}
+
+fn content(args: &Export, format: Format, values: &Values, path: &NamespacePath) -> Result<Vec<u8>, Failure> {
+    let refused = |error: &dyn std::fmt::Display| Kind::Refused.because(format!("cannot export as {format}: {error}"));
+    let only = values.values().next().filter(|_| args.key.is_some());
+    let arrays = args.arrays.unwrap_or_default();
+    let flattening = args
+        .flatten
+        .as_deref()
+        .map(|separator| Flattening { separator, arrays });
+    let document = || match only {
+        Some(value) => Ok(export::to_json(value)),
+        None => export::to_document(values, flattening)
+            .map(Value::Object)
+            .map_err(|error| refused(&error)),
+    };
+    let object = || {
+        let object = document()?.as_object().cloned();
+        object.ok_or_else(|| refused(&"the value is not an object"))
+    };
+    let text = match format {
+        Format::Raw => {
+            let whole = |value: &ConfigValue| value.canonical_bytes().to_vec();
+            return only
+                .map(whole)
+                .ok_or_else(|| Kind::Usage.because("raw needs --key, or use --to-directory"));
+        }
+        Format::Json => format!("{:#}\n", document()?),
+        Format::Yaml => yaml_file(&document()?)?,
+        Format::Toml => export::to_toml(&object()?).map_err(|error| refused(&error))?,
+        Format::Ini => export::to_ini(&object()?).map_err(|error| refused(&error))?,
+        Format::Dotenv => {
+            let mut names = values.keys().map(|key| (key.as_str(), dotenv::name_of(key.as_str())));
+            if let Some((key, name)) = names.find(|(key, name)| key != name) {
+                tell(&format!(
+                    "warning: keys are renamed to be variables, such as {key} to {name}"
+                ));
+            }
+            let rendered = dotenv::render(values, args.dialect.unwrap_or_default());
+            rendered.complete().map_err(|error| refused(&error))?
+        }
+        Format::Properties => properties::render(values),
+        Format::Consul => {
+            let prefix = args.prefix.as_deref().unwrap_or_default();
+            format!("{:#}\n", export::to_consul(values, prefix, args.flatten.as_deref()))
+        }
+        Format::ConfigMap => {
+            let name = path.as_str().rsplit('/').next().filter(|name| !name.is_empty());
+            yaml_file(&export::to_config_map(values, name.unwrap_or("root")).map_err(|error| refused(&error))?)?
+        }
+    };
+    let has_bytes = matches!(format, Format::Consul | Format::ConfigMap);
+    for (key, value) in values {
+        if value.value_type() == ValueType::Binary && !has_bytes {
+            tell(&format!("warning: {key} is binary, and is written as base64 text"));
+        }
+    }
+    Ok(text.into_bytes())
+}
+
+fn write_directory(directory: &Path, values: &Values, is_sensitive: bool) -> Result<(), Failure> {
+    // On Windows, a key may look like a path.
+    let is_file_name = |key: &str| Path::new(key).file_name().is_some_and(|name| name == key);
+    if let Some(key) = values.keys().find(|key| !is_file_name(key.as_str())) {
+        return Err(Kind::Refused.because(format!("the key {key} cannot be a file name")));
+    }
+    std::fs::create_dir_all(directory).map_err(|error| unwritable(directory, &error))?;
+    let write = |(key, value): (&ConfigKey, &ConfigValue)| {
+        write_file(&directory.join(key.as_str()), value.canonical_bytes(), is_sensitive)
+    };
+    values.iter().try_for_each(write)
+}
+
+/// A new file with sensitive values is readable only by its owner.
+fn write_file(path: &Path, bytes: &[u8], is_sensitive: bool) -> Result<(), Failure> {
+    let mut options = std::fs::OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, if is_sensitive { 0o600 } else { 0o666 });
+    let file = options.write(true).create(true).truncate(true).open(path);
+    let written = file.and_then(|mut file| file.write_all(bytes));
+    written.map_err(|error| unwritable(path, &error))
+}
+
+fn unwritable(path: &Path, error: &io::Error) -> Failure {
+    Kind::Usage.because(format!("cannot write {}: {error}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_formats::options::{Credentials, Options};
+    use confman_formats::{Source, import};
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    fn text() -> impl Strategy<Value = String> {
+        prop_oneof![
+            r#"[a1 \\'"`$#;:=!|>\[\]{}\-\n\r\tüé😀]{0,8}"#,
+            "[a \t\n#]{0,6}",
+            "\\PC{0,6}",
+            "no|null|1\\.10|0755|~|<<",
+        ]
+    }
+
+    fn json(names: &'static str) -> impl Strategy<Value = Value> {
+        let leaf = prop_oneof![
+            any::<i32>().prop_map(Value::from),
+            (-1e30..1e30_f64).prop_map(Value::from),
+            (-1.0..1.0_f64).prop_map(Value::from),
+            any::<bool>().prop_map(Value::from),
+            Just(Value::Null),
+            text().prop_map(Value::from),
+        ];
+        leaf.prop_recursive(4, 24, 3, move |inner| {
+            prop_oneof![
+                prop::collection::vec(inner.clone(), 0..3).prop_map(Value::from),
+                prop::collection::btree_map(names, inner, 0..3).prop_map(Value::from_iter),
+            ]
+        })
+    }
+
+    fn values(names: &'static str, value: impl Strategy<Value = Value>) -> impl Strategy<Value = Values> {
+        let key = names.prop_filter_map("a key", |name| ConfigKey::parse(&name).ok());
+        let value = value.prop_map(|value| ConfigValue::from_json_text(&value.to_string()).expect("JSON"));
+        prop::collection::btree_map(key, value, 1..4)
+    }
+
+    fn exported(format: Format, values: &Values, args: &Export) -> Result<Vec<u8>, Failure> {
+        content(args, format, values, &NamespacePath::root())
+    }
+
+    fn imported(format: Format, bytes: &[u8], mut options: Options) -> Values {
+        (options.format, options.credentials) = (Some(format), Some(Credentials::Allow));
+        let (name, key) = ("file", None);
+        let imported = import(&[Source { name, bytes, key }], &options);
+        assert!(!imported.has_errors(), "{}\n{imported:?}", bytes.escape_ascii());
+        let entries = imported.entries.into_iter();
+        entries.map(|(key, entry)| (key, entry.value)).collect()
+    }
+
+    /// False if the export is refused.
+    fn round_trips(format: Format, values: &Values) -> bool {
+        let Ok(bytes) = exported(format, values, &Export::default()) else {
+            return false;
+        };
+        let read = imported(format, &bytes, Options::default());
+        assert_eq!(&read, values, "{format}: {}", bytes.escape_ascii());
+        true
+    }
+
+    const NAMES: &str = r#"[a1 .:=#!"'<\[\]ü-]{1,4}"#;
+
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            cases: 200,
+            rng_seed: RngSeed::Fixed(1),
+            failure_persistence: None,
+            ..ProptestConfig::default()
+        })]
+
+        #[test]
+        fn json_yaml_and_toml_round_trip(values in values(NAMES, json(NAMES))) {
+            prop_assert!(round_trips(Format::Json, &values) && round_trips(Format::Yaml, &values));
+            let has_null = values.values().any(|value| confman_translate::config_set::has_null(&export::to_json(value)));
+            prop_assert_eq!(round_trips(Format::Toml, &values), !has_null);
+        }
+
+        #[test]
+        fn flat_formats_round_trip(values in values("[a-c][a_1]{0,3}", text().prop_map(Value::from))) {
+            for format in [Format::Dotenv, Format::Properties, Format::Consul, Format::ConfigMap] {
+                prop_assert!(round_trips(format, &values), "{format}");
+            }
+            let other: Value = serde_yaml::from_slice(&exported(Format::Yaml, &values, &Export::default()).expect("YAML"))?;
+            prop_assert_eq!(other, Value::Object(export::to_document(&values, None)?));
+        }
+
+        #[test]
+        fn any_key_round_trips_in_properties_and_unless_refused_in_ini(values in values(NAMES, text().prop_map(Value::from))) {
+            prop_assert!(round_trips(Format::Properties, &values));
+            round_trips(Format::Ini, &values);
+        }
+
+        #[test]
+        fn ini_sections_round_trip(
+            values in values("[a-c]{1,3}", prop::collection::btree_map("[a-c.]{1,3}", "[a=:\"ü]{0,4}(\n[a=]{1,3})?", 0..3).prop_map(Value::from_iter)),
+        ) {
+            prop_assert!(round_trips(Format::Ini, &values));
+        }
+
+        #[test]
+        fn nesting_undoes_flattening(
+            values in values("[a-c]{1,2}", json("[a-c_]{1,2}")),
+            arrays in prop::sample::select(&[Arrays::Keep, Arrays::Brackets, Arrays::Index][..]),
+        ) {
+            let (file, flatten) = (exported(Format::Json, &values, &Export::default()), Some(".".to_owned()));
+            let args = Export { flatten: flatten.clone(), arrays: Some(arrays), ..Export::default() };
+            let flat = imported(Format::Json, file.as_ref().expect("JSON"), Options { flatten, arrays, ..Options::default() });
+            prop_assert_eq!(exported(Format::Json, &flat, &args), file);
+        }
+    }
+}

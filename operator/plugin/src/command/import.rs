@@ -1,0 +1,160 @@
+//! `import`: the keys of a file, a directory or a `ConfigMap`, as one request.
+
+use std::collections::BTreeMap;
+
+use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
+use confman_api::effective::EffectiveValueView;
+use confman_api::ids::ConfigKey;
+use confman_api::value::{ConfigValue, ValueType};
+use confman_formats::write::flat;
+use confman_formats::{Entry, Imported};
+use confman_translate::changes;
+use serde_json::json;
+
+use super::direct::{self, Target};
+use super::submit::{How, submit};
+use crate::connection::{Connection, Options};
+use crate::failure::{Failure, Kind};
+use crate::files::Files;
+use crate::nodes::{Nodes, value_of};
+use crate::output::{tell, write};
+use crate::request::diff_lines;
+use crate::view::View;
+
+/// Where to, and from what.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Import {
+    /// Name of the `ConfigNamespace`, or the path of a namespace.
+    #[arg(value_name = "NAMESPACE")]
+    name: String,
+    #[command(flatten)]
+    files: Files,
+    /// Also delete the namespace's own keys that are not imported.
+    #[arg(long)]
+    prune: bool,
+    /// Show the diff, and submit nothing.
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    how: How,
+}
+
+/// No value is a deletion.
+type Changes = BTreeMap<ConfigKey, Option<ConfigValue>>;
+
+/// Shows what differs from the namespace, and submits it.
+pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure> {
+    if !args.files.are_given() {
+        return Err(Kind::Usage.because("give --from-file or --from-configmap"));
+    }
+    let imported = args.files.import(options).await?;
+    if args.prune && imported.entries.is_empty() {
+        return Err(Kind::Usage.because("there are no keys to import, so --prune would delete all keys"));
+    }
+    let reason = args.how.reason.as_deref();
+    if !direct::is_chosen(options, Target::Namespace(&args.name)).await {
+        let connection = Connection::open(options)?;
+        let view = View::read(&connection, &args.name).await?;
+        view.object()?;
+        let Some(changes) = plan(options, args, &view, &imported)? else {
+            return Ok(());
+        };
+        if let Some(key) = changes
+            .keys()
+            .find(|key| is_sensitive(&view, key) && changes[*key].is_some())
+        {
+            return Err(Kind::Refused.because(format!(
+                "{key} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`"
+            )));
+        }
+        return submit(
+            &connection,
+            view.request(&connection, &changes, reason).await?,
+            args.how.wait,
+        )
+        .await;
+    }
+    let nodes = Nodes::direct(options)?;
+    let view = View::of_nodes(&nodes, direct::namespace(&args.name)?).await?;
+    let Some(changes) = plan(options, args, &view, &imported)? else {
+        return Ok(());
+    };
+    let changes = changes.iter().map(|(key, value)| KeyChangeBody {
+        expected_version: Some(view.own_value(key).map_or(0, |live| live.version)),
+        ..KeyChangeBody::of(key.clone(), value.as_ref())
+    });
+    let body = ChangeSetBody {
+        changes: Some(changes.collect()),
+        reason: reason.map(str::to_owned),
+        ..ChangeSetBody::new(view.path.clone())
+    };
+    let opened = nodes.client.open_change_set(&body).await;
+    let opened = opened.map_err(|error| nodes.failure(&format!("import into {}", view.path), &error))?;
+    direct::submitted(options, &nodes, opened, args.how.wait).await
+}
+
+/// Prints the changes, and returns them if they are to be submitted.
+fn plan(options: &Options, args: &Import, view: &View, imported: &Imported) -> Result<Option<Changes>, Failure> {
+    let live = |key: &ConfigKey| view.own_value(key).map(value).transpose();
+    let mut changes = Changes::new();
+    for (key, entry) in &imported.entries {
+        if !live(key)?.is_some_and(|live| is_unchanged(&live, entry)) {
+            changes.insert(key.clone(), Some(entry.value.clone()));
+        }
+    }
+    let unchanged = imported.entries.len() - changes.len();
+    if args.prune {
+        let own = view.own().map(|live| &live.key);
+        let gone = own.filter(|key| !imported.entries.contains_key(*key) && !imported.skipped.contains(*key));
+        changes.extend(gone.map(|key| (key.clone(), None)));
+    }
+    let (mut diff, mut keys) = (String::new(), BTreeMap::<&str, Vec<&ConfigKey>>::new());
+    for (key, after) in &changes {
+        let before = live(key)?;
+        let is_secret = is_sensitive(view, key) || imported.entries.get(key).is_some_and(|it| it.is_credential);
+        let lines = if is_secret {
+            " a secret value, which is not shown here\n".to_owned()
+        } else {
+            changes::whole(before.as_ref(), after.as_ref())
+        };
+        diff.extend(["@ ", key.as_str(), "\n", &lines]);
+        let kind = match (before, after) {
+            (None, _) => "added",
+            (Some(_), Some(_)) => "changed",
+            (Some(_), None) => "deleted",
+        };
+        keys.entry(kind).or_default().push(key);
+    }
+    let is_submitted = !args.dry_run && !changes.is_empty();
+    if !options.output.is_data() {
+        write(&diff_lines(&diff))?;
+    } else if !is_submitted {
+        let summary = json!({"namespace": view.path, "keys": keys, "diff": diff});
+        options.output.print(&summary, String::new)?;
+    }
+    let count = |kind| keys.get(kind).map_or(0, Vec::len);
+    tell(&format!(
+        "{}: {} added, {} changed, {} deleted, {unchanged} unchanged{}",
+        view.path,
+        count("added"),
+        count("changed"),
+        count("deleted"),
+        if is_submitted { "" } else { "; nothing was submitted" }
+    ));
+    Ok(is_submitted.then_some(changes))
+}
+
+fn value(live: &EffectiveValueView) -> Result<ConfigValue, Failure> {
+    value_of(live.value.get(), live.value_type)
+}
+
+fn is_sensitive(view: &View, key: &ConfigKey) -> bool {
+    view.values.get(key).is_some_and(|live| live.sensitive)
+}
+
+/// Whether `entry` is what an export of `live` to its format holds, so that a key keeps a type that the format lacks.
+fn is_unchanged(live: &ConfigValue, entry: &Entry) -> bool {
+    let has_no_type = live.json_string().is_some() || !entry.format.is_typed();
+    let is_text = entry.value.value_type() == ValueType::String;
+    *live == entry.value || (is_text && has_no_type && flat(live) == flat(&entry.value))
+}

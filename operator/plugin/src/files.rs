@@ -1,0 +1,253 @@
+//! The files, directories and `ConfigMaps` that `import` and `render` read.
+
+use std::io::Read as _;
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use confman_api::ids::ConfigKey;
+use confman_formats::options::{self, Arrays, Booleans, Credentials, Duplicates, Numbers, Quotes};
+use confman_formats::{Format, Imported, Message, Source, import, limits};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::Api;
+use strum::VariantNames;
+
+use crate::connection::{Connection, Options};
+use crate::failure::{Failure, Kind, kubernetes};
+use crate::output::tell;
+use crate::text::plain;
+
+const READING: &str = "Reading files";
+/// Directories are not followed deeper than this, which also ends a loop of links.
+const DEEPEST_DIRECTORY: usize = 16;
+
+/// What is read, and how.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Files {
+    /// A file whose top-level members become keys, - for standard input, or a directory whose files do. May be given again.
+    #[arg(long, value_name = "PATH")]
+    from_file: Vec<PathBuf>,
+    /// A `ConfigMap` in the Kubernetes namespace, whose entries become keys.
+    #[arg(long, value_name = "NAME")]
+    from_configmap: Option<String>,
+    /// The format, if the file name does not tell it; raw keeps the whole file as one key.
+    #[arg(long, value_parser = choice::<Format>(), help_heading = READING)]
+    format: Option<Format>,
+    /// Make the whole file the value of this key.
+    #[arg(long = "key", value_name = "KEY", value_parser = ConfigKey::parse, help_heading = READING)]
+    as_key: Option<ConfigKey>,
+    /// Join nested names, subdirectories and Consul folders with this separator, such as . or : or __
+    #[arg(long, value_name = "SEPARATOR", value_parser = options::separator, help_heading = READING)]
+    flatten: Option<String>,
+    /// Keep arrays whole (default), or flatten them as routes[0].id or as Routes:0:Id.
+    #[arg(long, value_parser = choice::<Arrays>(), requires = "flatten", help_heading = READING)]
+    arrays: Option<Arrays>,
+    /// The documents to read, from 1. Later ones override earlier ones.
+    #[arg(long, value_name = "N,…", value_delimiter = ',', help_heading = READING)]
+    document: Vec<NonZeroUsize>,
+    /// The Consul folder to read. Default: the one that holds all keys.
+    #[arg(long, value_name = "FOLDER", help_heading = READING)]
+    prefix: Option<String>,
+    /// The encoding of a file without a byte-order mark.
+    #[arg(long, help_heading = READING)]
+    charset: Option<String>,
+    /// Which value of a repeated name counts.
+    #[arg(long, value_parser = choice::<Duplicates>(), help_heading = READING)]
+    duplicates: Option<Duplicates>,
+    /// What 1.10, 1.0 and 0755 are.
+    #[arg(long, value_parser = choice::<Numbers>(), help_heading = READING)]
+    numbers: Option<Numbers>,
+    /// What yes, no, on and off are in YAML.
+    #[arg(long, value_parser = choice::<Booleans>(), help_heading = READING)]
+    booleans: Option<Booleans>,
+    /// Whether quotes and trailing comments are part of an INI, dotenv or properties value.
+    #[arg(long, value_parser = choice::<Quotes>(), help_heading = READING)]
+    quotes: Option<Quotes>,
+    /// Import values that look like credentials, or leave their keys out.
+    #[arg(long, value_parser = choice::<Credentials>(), help_heading = READING)]
+    credentials: Option<Credentials>,
+}
+
+/// Parses one of the names of an enum, which the help lists.
+pub(crate) fn choice<T>() -> impl TypedValueParser<Value = T>
+where
+    T: FromStr<Err = strum::ParseError> + VariantNames + Clone + Send + Sync + 'static,
+{
+    PossibleValuesParser::new(T::VARIANTS.iter().copied()).try_map(|name| name.parse::<T>())
+}
+
+/// A file in memory; see [`Source`].
+struct File {
+    name: String,
+    bytes: Vec<u8>,
+    key: Option<String>,
+}
+
+impl Files {
+    /// Whether a source is named.
+    pub(crate) fn are_given(&self) -> bool {
+        !self.from_file.is_empty() || self.from_configmap.is_some()
+    }
+
+    /// Reads everything and prints the messages. Kubernetes is only asked for a `ConfigMap`.
+    pub(crate) async fn import(&self, options: &Options) -> Result<Imported, Failure> {
+        let mut files = Vec::new();
+        for path in &self.from_file {
+            if path.is_dir() {
+                self.add_directory(path, &[], &mut files)?;
+            } else {
+                files.push(file(path, None)?);
+            }
+        }
+        if let Some(name) = &self.from_configmap {
+            files.extend(config_map(&Connection::open(options)?, name).await?);
+        }
+        if files.is_empty() {
+            tell("warning: there are no files to import");
+        }
+        let sources = files.iter().map(|file| Source {
+            name: &file.name,
+            bytes: &file.bytes,
+            key: file.key.as_deref(),
+        });
+        let imported = import(&sources.collect::<Vec<_>>(), &self.options());
+        for message in &imported.messages {
+            tell(&plain(&describe(message)));
+        }
+        if imported.has_errors() {
+            return Err(Kind::Usage.because("nothing was imported"));
+        }
+        Ok(imported)
+    }
+
+    fn options(&self) -> options::Options {
+        options::Options {
+            format: self.format,
+            charset: self.charset.clone(),
+            documents: self.document.clone(),
+            key: self.as_key.clone(),
+            flatten: self.flatten.clone(),
+            arrays: self.arrays.unwrap_or_default(),
+            prefix: self.prefix.clone(),
+            duplicates: self.duplicates,
+            numbers: self.numbers,
+            booleans: self.booleans,
+            quotes: self.quotes,
+            credentials: self.credentials,
+        }
+    }
+
+    /// Adds the files of `directory`, which is at `parents` below the one that was named.
+    fn add_directory(&self, directory: &Path, parents: &[String], files: &mut Vec<File>) -> Result<(), Failure> {
+        let entries = directory.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
+        let mut entries = entries.map_err(|error| unreadable(directory, &error))?;
+        entries.sort_by_key(std::fs::DirEntry::file_name);
+        // The kubelet keeps a mounted ConfigMap below ..data, and links each key to it, also one that starts with a dot.
+        let is_volume = directory.join("..data").is_dir();
+        for entry in entries {
+            let path = entry.path();
+            let skip = |why: &str| tell(&plain(&format!("warning: {}: skipped: {why}", path.display())));
+            let Ok(name) = entry.file_name().into_string() else {
+                return Err(unreadable(&path, &"its name is not UTF-8"));
+            };
+            if is_volume && name.starts_with("..") {
+                continue;
+            }
+            let is_hidden = name.starts_with('.') && !is_volume;
+            let names = [parents, &[name]].concat();
+            if is_hidden {
+                skip("it is hidden; name it with another --from-file to import it");
+            } else if path.is_file() {
+                files.push(file(
+                    &path,
+                    Some(names.join(self.flatten.as_deref().unwrap_or_default())),
+                )?);
+            } else if !path.is_dir() {
+                skip("it is not a regular file");
+            } else if self.flatten.is_none() {
+                skip("it is a directory; --flatten SEPARATOR imports its files");
+            } else if names.len() < DEEPEST_DIRECTORY {
+                self.add_directory(&path, &names, files)?;
+            } else {
+                return Err(unreadable(
+                    &path,
+                    &format!("it is {DEEPEST_DIRECTORY} directories deep"),
+                ));
+            }
+            if files.len() > limits::KEYS {
+                return Err(unreadable(
+                    directory,
+                    &format!("it has more than {} files", limits::KEYS),
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn unreadable(path: &Path, why: &dyn std::fmt::Display) -> Failure {
+    Kind::Usage.because(format!("cannot read {}: {why}", path.display()))
+}
+
+fn file(path: &Path, key: Option<String>) -> Result<File, Failure> {
+    // One byte more than the limit is enough to be refused.
+    let bytes = read(path, limits::FILE_BYTES as u64 + 1)?;
+    let name = path.display().to_string();
+    Ok(File { name, bytes, key })
+}
+
+/// The first `most` bytes of a file; `-` is standard input.
+pub(crate) fn read(file: &Path, most: u64) -> Result<Vec<u8>, Failure> {
+    let mut bytes = Vec::new();
+    let read = if file == Path::new("-") {
+        std::io::stdin().lock().take(most).read_to_end(&mut bytes)
+    } else {
+        std::fs::File::open(file).and_then(|file| file.take(most).read_to_end(&mut bytes))
+    };
+    read.map_err(|error| unreadable(file, &error))?;
+    Ok(bytes)
+}
+
+async fn config_map(connection: &Connection, name: &str) -> Result<Vec<File>, Failure> {
+    let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
+    let what = format!("read ConfigMap {name} in namespace {}", connection.namespace);
+    let found = api.get(name).await.map_err(|error| kubernetes(&what, &error))?;
+    let texts = found
+        .data
+        .into_iter()
+        .flatten()
+        .map(|(key, text)| (key, text.into_bytes()));
+    let binary = found
+        .binary_data
+        .into_iter()
+        .flatten()
+        .map(|(key, bytes)| (key, bytes.0));
+    let files = texts.chain(binary).map(|(key, bytes)| File {
+        name: format!("configmap/{name}/{key}"),
+        bytes,
+        key: Some(key),
+    });
+    Ok(files.collect())
+}
+
+/// `warning: FILE:LINE: KEY: text`, and below it each flag that settles it.
+fn describe(message: &Message) -> String {
+    let file = if message.file == "-" { "(stdin)" } else { &message.file };
+    let place = message
+        .line
+        .map_or_else(|| file.to_owned(), |line| format!("{file}:{line}"));
+    let severity = message.severity.to_string();
+    let parts = [
+        &severity,
+        &place,
+        message.key.as_deref().unwrap_or_default(),
+        &message.text,
+    ];
+    let parts: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+    let fixes = message.fixes.iter().map(|fix| {
+        let value = fix.value.map_or_else(|| fix.option.to_uppercase(), str::to_owned);
+        format!("\n  {:<20} {}", format!("--{} {value}", fix.option), fix.effect)
+    });
+    std::iter::once(parts.join(": ")).chain(fixes).collect()
+}

@@ -1,0 +1,302 @@
+//! What kind of value the bytes of `submit KEY VALUE` or `--file` are.
+
+use confman_api::value::{ConfigValue, ValueError};
+use confman_formats::{Format, JsonError, Message, Severity, check_syntax, decode, guess_charset, json_value};
+
+use crate::failure::{Failure, Kind};
+
+/// What a value is, where it is said outright.
+#[derive(Clone, Copy, Debug, Default, clap::Args)]
+#[group(id = "said", multiple = false)]
+pub(crate) struct Said {
+    /// The value is text, whatever it looks like.
+    #[arg(long)]
+    text: bool,
+    /// The value is JSON.
+    #[arg(long)]
+    json: bool,
+    /// The value is the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`.
+    #[arg(long)]
+    secret_ref: bool,
+}
+
+/// A value on its way from bytes, and the warnings about it.
+pub(crate) struct Inference<'a> {
+    pub(crate) said: Said,
+    /// The file that the bytes are from.
+    pub(crate) file: Option<&'a str>,
+    pub(crate) warnings: Vec<String>,
+}
+
+impl Inference<'_> {
+    /// JSON if `bytes` are JSON, otherwise text or binary.
+    pub(crate) fn value(&mut self, bytes: &[u8]) -> Result<ConfigValue, Failure> {
+        let Said { text, json, secret_ref } = self.said;
+        let is_said = text || json || secret_ref;
+        if bytes.is_empty() && self.file.is_some() {
+            self.warn(None, "the file is empty");
+        }
+        match (std::str::from_utf8(bytes), guess_charset(bytes)) {
+            (Ok(utf8), _) if text => checked(ConfigValue::from_text(utf8)),
+            (Ok(utf8), None) => self.of_text(utf8),
+            (_, Some(charset)) if is_said => {
+                self.warn(None, &format!("converted from {charset} to UTF-8"));
+                let decoded = decode(bytes, Some(charset)).map_err(|error| Kind::Usage.because(error.to_string()))?;
+                self.of_text(&decoded.text)
+            }
+            (Err(_), None) if is_said => Err(Kind::Usage
+                .because("the value is binary: it is not valid UTF-8; leave out --text, --json and --secret-ref")),
+            (_, charset) => {
+                if let Some(charset) = charset {
+                    let kept = "it is kept as binary, which reviewers cannot read. --text or --json converts it";
+                    self.warn(None, &format!("this seems to be {charset} text; {kept}"));
+                }
+                checked(ConfigValue::from_bytes(bytes.to_vec()))
+            }
+        }
+    }
+
+    pub(crate) fn warn(&mut self, line: Option<usize>, text: &str) {
+        let place = match (self.file, line) {
+            (Some(file), Some(line)) => format!("{file}:{line}: "),
+            (Some(file), None) => format!("{file}: "),
+            (None, _) => String::new(),
+        };
+        self.warnings.push(format!("warning: {place}{text}"));
+    }
+
+    fn of_text(&mut self, whole: &str) -> Result<ConfigValue, Failure> {
+        let text = whole.strip_prefix('\u{feff}').unwrap_or(whole);
+        if self.said.text {
+            return checked(ConfigValue::from_text(text));
+        }
+        if self.said.secret_ref {
+            // Files end with a new line, and no address does.
+            return checked(ConfigValue::from_reference(text.trim_end()));
+        }
+        let format = self.file.and_then(Format::of_file);
+        let is_json = self.said.json || (format == Some(Format::Json) && !text.trim().is_empty());
+        let is_meant = is_json || (format.is_none() && is_meant_as_json(text));
+        let is_strict = serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
+        if is_meant || is_strict {
+            return self.of_json(text, is_json);
+        }
+        if let Some(Err(error)) = self
+            .file
+            .filter(|_| !text.is_empty())
+            .map(|file| check_syntax(file, text))
+        {
+            self.warn(Some(error.line), &format!("the file does not parse: {}", error.message));
+        }
+        // Other files, such as CSV for Excel, may need their byte-order mark.
+        checked(ConfigValue::from_text(if format.is_some() { text } else { whole }))
+    }
+
+    fn of_json(&mut self, text: &str, is_json: bool) -> Result<ConfigValue, Failure> {
+        let (value, messages) = json_value(text).map_err(|error| {
+            Kind::Usage.because(match error {
+                JsonError::Lossy(why) => {
+                    format!("the value would not stay as it is: {why}. --text publishes all of it as text")
+                }
+                JsonError::Syntax(error) if self.said.json => format!("the value is not JSON: {error}"),
+                JsonError::Syntax(error) if is_json => {
+                    format!("the file is not JSON: {error}. Correct it, or say --text")
+                }
+                JsonError::Syntax(error) => {
+                    format!(
+                        "the value looks like JSON and is not: {error}. Correct it, or say --text if a text is meant"
+                    )
+                }
+            })
+        })?;
+        let (written, stored) = (text.trim(), value.to_json_text());
+        // 1.10 is more likely the name of a version.
+        if !self.said.json && written.parse::<f64>().is_ok() && written != stored {
+            return Err(Kind::Usage.because(format!(
+                "{written} could be a text or the number {stored}: say --text or --json"
+            )));
+        }
+        for Message {
+            severity,
+            line,
+            text,
+            fixes,
+            ..
+        } in messages
+        {
+            let is_number = fixes.iter().any(|fix| fix.option == "numbers");
+            if is_number && !self.said.json {
+                self.warn(
+                    line,
+                    &format!("{text}; quote it if it is text, or say --json to accept that"),
+                );
+            } else if !is_number && (self.file.is_some() || severity > Severity::Note) {
+                self.warn(line, &format!("{text}; --text keeps it as it is"));
+            }
+        }
+        Ok(value)
+    }
+}
+
+fn checked(value: Result<ConfigValue, ValueError>) -> Result<ConfigValue, Failure> {
+    value.map_err(|error| Kind::Usage.because(error.to_string()))
+}
+
+/// Whether a text with a mistake in it would be published where a service expects an object or a list.
+fn is_meant_as_json(text: &str) -> bool {
+    let mut text = text.trim();
+    while let Some((_, rest)) = (text.strip_prefix("//").and_then(|comment| comment.split_once('\n')))
+        .or_else(|| text.strip_prefix("/*")?.split_once("*/"))
+    {
+        text = rest.trim_start();
+    }
+    let Some(inside) = text.strip_prefix('[') else {
+        return text.starts_with('{');
+    };
+    let header = text
+        .split_once('\n')
+        .and_then(|(first, _)| first.split(['#', ';']).next());
+    let is_section = header.is_some_and(|header| header.trim_end().ends_with(']') && !header.contains(['{', ',']));
+    let is_unclosed = text.matches('[').count() > text.matches(']').count();
+    !is_section && (text.ends_with(']') || is_unclosed || inside.trim_start().starts_with(['{', '"']))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The type and JSON of the value, or the error, and then the warnings.
+    fn inferred(file: &str, bytes: impl AsRef<[u8]>, flag: &str) -> String {
+        let said = Said {
+            text: flag == "--text",
+            json: flag == "--json",
+            secret_ref: flag == "--secret-ref",
+        };
+        let (file, warnings) = (Some(file).filter(|file| !file.is_empty()), Vec::new());
+        let mut inference = Inference { said, file, warnings };
+        let first = match inference.value(bytes.as_ref()) {
+            Ok(value) => format!("{} {}", value.value_type(), value.to_json_text()),
+            Err(failure) => format!("error: {}", failure.message),
+        };
+        [vec![first], inference.warnings].concat().join("\n")
+    }
+
+    #[test]
+    fn a_value_is_json_unless_that_would_change_it() {
+        for (value, flag, expected) in [
+            ("1000", "", "number 1000"),
+            ("-0.5", "", "number -0.5"),
+            ("true", "", "boolean true"),
+            ("null", "", "null null"),
+            (r#"{"b": 1, "a": [1]}"#, "", r#"json {"a":[1],"b":1}"#),
+            ("\"1000\"", "", r#"string "1000""#),
+            ("2024-01-01", "", r#"string "2024-01-01""#),
+            (
+                "1.10",
+                "",
+                "error: 1.10 could be a text or the number 1.1: say --text or --json",
+            ),
+            (
+                "1.0",
+                "",
+                "error: 1.0 could be a text or the number 1: say --text or --json",
+            ),
+            ("1.10", "--text", r#"string "1.10""#),
+            ("1.0", "--json", "number 1"),
+            ("env://TOKEN\n", "--secret-ref", r#"secret-ref "env://TOKEN""#),
+        ] {
+            assert_eq!(inferred("", value, flag), expected);
+        }
+        for lossy in [
+            "1234567890123456789",
+            r#"{"a":18446744073709551617}"#,
+            r#"[{"a":1,"a":2}]"#,
+        ] {
+            for flag in ["", "--json"] {
+                let said = inferred("", lossy, flag);
+                assert!(
+                    said.starts_with("error") && said.contains("--text") && !said.contains("--json"),
+                    "{said}"
+                );
+            }
+        }
+        assert!(inferred("", "open-sesame", "--secret-ref").contains("vault://"));
+    }
+
+    #[test]
+    fn json_with_a_mistake_is_not_published_as_text_unless_that_is_said() {
+        for mistaken in [
+            r#"{"a": 1"#,
+            "{perMinute: 1000}",
+            "[a, b]",
+            "[1, 2",
+            "[{\"id\": 1}, {\"id\": 2}\n",
+            "// c\n{a}",
+        ] {
+            let said = inferred("", mistaken, "");
+            assert!(said.starts_with("error") && said.contains("--text"), "{said}");
+            assert!(inferred("", mistaken, "--text").starts_with("string"));
+        }
+        assert!(inferred("a.json", "limit: 1", "").starts_with("error"));
+        for text in [
+            "[server]\nhosts = [\"a\"]\n",
+            "[[a]] # c\nb = [1]",
+            "[INFO] up",
+            "[::1]:80",
+            "//host/share",
+        ] {
+            assert!(inferred("", text, "").starts_with("string"), "{text}");
+        }
+        assert_eq!(inferred("a.yaml", "{a: [b]}", ""), r#"string "{a: [b]}""#);
+    }
+
+    #[test]
+    fn a_file_is_read_as_its_author_meant_or_gets_a_warning() {
+        let utf16 = b"\xff\xfe[\x001\x00]\x00";
+        assert_eq!(
+            inferred("a", "\u{feff}{\"limit\": 1000}\r\n", ""),
+            r#"json {"limit":1000}"#
+        );
+        assert_eq!(inferred("a.yaml", "\u{feff}a: 1", ""), r#"string "a: 1""#);
+        for (file, bytes, flag, value, warning) in [
+            (
+                "a",
+                &b"// c\n{\"limit\": 1000,}"[..],
+                "",
+                r#"json {"limit":1000}"#,
+                "a: comments and trailing commas",
+            ),
+            ("a.json", b"", "", r#"string """#, "a.json: the file is empty"),
+            ("a.json", utf16, "", r#"binary "//5bADEAXQA=""#, "UTF-16LE"),
+            ("a.json", utf16, "--json", "json [1]", "converted from UTF-16LE"),
+            ("a.properties", b"a=\xfc", "", r#"binary "YT38""#, "Latin-1"),
+            (
+                "a.json",
+                br#"{"/b": 1, "/*": 2}"#,
+                "",
+                r#"json {"/*":2,"/b":1}"#,
+                "in order; --text keeps",
+            ),
+            (
+                "a.json",
+                b"[1.0,\n1.10]",
+                "",
+                "json [1,1.1]",
+                "a.json:2: 1.10 is read as the number 1.1",
+            ),
+            (
+                "a.yaml",
+                b"a: b: c",
+                "",
+                r#"string "a: b: c""#,
+                "a.yaml:1: the file does not parse",
+            ),
+        ] {
+            let said = inferred(file, bytes, flag);
+            assert!(
+                said.starts_with(&format!("{value}\nwarning: ")) && said.contains(warning),
+                "{said}"
+            );
+        }
+    }
+}

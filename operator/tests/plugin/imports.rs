@@ -1,0 +1,54 @@
+//! Files and `ConfigMaps` into a namespace and out again, through Kubernetes and without it.
+
+use crate::cluster::{Cluster, KEY};
+use crate::people::Terminal;
+use crate::reviews::assert_shows;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_is_one_request_and_its_export_is_equal() {
+    let cluster = Cluster::serving().await;
+    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let run = |line: &str| terminal.shows(line);
+    let approve = || terminal.confirms("kubectl confman approve --context bob");
+
+    let from_config_map = r"mkdir in && printf 'a: 1\n' > in/app.yaml && printf '\211\0' > in/logo &&
+        kubectl --context admin create configmap app --from-file in &&
+        kubectl --context admin create role maps --verb get --resource configmaps &&
+        kubectl --context admin create rolebinding maps --role maps --user ada &&
+        until kubectl get configmap app; do test $((n += 1)) -lt 100 || exit; done &&
+        kubectl confman import payments --from-configmap app";
+    assert_shows(&run(from_config_map), 0, &["+a: 1", "2 added", "0 of 1 approvals"]);
+    assert_shows(&approve(), 0, &["2 keys"]);
+    assert_shows(
+        &run("kubectl confman export payments --to-directory out && diff -r in out"),
+        0,
+        &[],
+    );
+
+    let import = "kubectl confman import payments --from-file app.env --prune";
+    let refused = run(&format!(
+        r"printf 'DB_PASSWORD=hunter2\nPORT=80\n' > app.env && {import}"
+    ));
+    assert_shows(&refused, 2, &["app.env:1: DB_PASSWORD", "--credentials skip"]);
+    assert_shows(
+        &run(&format!("{import} --credentials skip")),
+        0,
+        &["1 added, 0 changed, 2 deleted"],
+    );
+    assert_shows(&approve(), 0, &["3 keys"]);
+    assert_shows(
+        &run(&format!("{import} --credentials skip")),
+        0,
+        &["1 unchanged; nothing was submitted"],
+    );
+
+    // `/` has no ConfigNamespace, so it is reached over HTTP even though there is a kubeconfig.
+    let direct = |line: &str| run(&format!("export CONFMAN_API_KEY={KEY}; {line}"));
+    let export = "KUBECONFIG=/nowhere kubectl-confman export /teams/payments --format dotenv";
+    assert_eq!(direct(export), ("PORT=80\n".to_owned(), Some(0)));
+    let imported = direct("echo 'region: eu' | kubectl confman import / --from-file - --format yaml");
+    assert_shows(&imported, 0, &["pr-", "0 of 2 approvals"]);
+    let alone = "KUBECONFIG=/nowhere kubectl-confman";
+    assert_shows(&direct(&format!("{alone} review --all")), 0, &["/region", "key:ops"]);
+    assert_shows(&direct(&format!("{alone} withdraw")), 0, &["withdrawn"]);
+}
