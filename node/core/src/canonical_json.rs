@@ -39,6 +39,39 @@ pub fn canonical_json(value: &impl Serialize) -> String {
 
 /// Canonical JSON of foreign JSON text.
 pub(crate) fn canonicalize(text: &str) -> Result<String, Error> {
+    canonicalize_with(text, write_number)
+}
+
+/// Canonical JSON of a schema, whose bounds may be numbers that no value can be.
+pub(crate) fn canonicalize_schema(text: &str) -> Result<String, Error> {
+    canonicalize_with(text, write_bound)
+}
+
+/// Whether `text` has a canonical form in which no number is rounded.
+pub(crate) fn is_exact(text: &str) -> bool {
+    let check: NumberWriter = |raw, _| match nearest_double(raw)? {
+        nearest if decimal(&nearest) == decimal(raw) => Ok(()),
+        nearest => Err(Error::InexactNumber(nearest)),
+    };
+    canonicalize_with(text, check).is_ok()
+}
+
+/// A 64-bit integer keeps its digits; any other number becomes the nearest double.
+fn write_bound(raw: &str, out: &mut String) -> Result<(), Error> {
+    let nearest = nearest_double(raw)?;
+    let is_integer = raw.parse::<u64>().is_ok() || raw.parse::<i64>().is_ok();
+    let keeps_digits = is_integer && decimal(raw) != decimal(&nearest);
+    out.push_str(if keeps_digits { raw } else { &nearest });
+    Ok(())
+}
+
+fn nearest_double(raw: &str) -> Result<String, Error> {
+    let double = raw.parse::<f64>().ok().filter(|double| double.is_finite());
+    let double = double.ok_or_else(|| Error::InexactNumber(raw.chars().take(64).collect()))?;
+    Ok(ryu_js::Buffer::new().format_finite(double).to_owned())
+}
+
+fn canonicalize_with(text: &str, numbers: NumberWriter) -> Result<String, Error> {
     let json = Json::read(text).map_err(|error| match error {
         NotJson::TooDeep => Error::TooDeep,
         // The other parser says where the mistake is. It passes over what escapes in a string stand for.
@@ -52,7 +85,7 @@ pub(crate) fn canonicalize(text: &str) -> Result<String, Error> {
         }),
     })?;
     let mut out = String::with_capacity(text.len());
-    write_canonical(&json, 0, write_number, &mut out)?;
+    write_canonical(&json, 0, numbers, &mut out)?;
     Ok(out)
 }
 

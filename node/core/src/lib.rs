@@ -32,6 +32,7 @@ pub mod proposal;
 pub mod publish_request;
 pub mod reviewers;
 pub mod schema;
+pub mod schema_text;
 pub mod stamp;
 pub mod state;
 pub mod text;

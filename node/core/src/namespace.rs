@@ -131,7 +131,7 @@ impl HistoryRetention {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub enum SchemaBinding {
-    /// JSON text of the schema itself, at most [`crate::schema::MAX_SCHEMA_BYTES`].
+    /// JSON text of the schema itself, at most [`crate::schema::max_schema_bytes`].
     Inline(String),
     /// One revision of a stored schema.
     Stored(SchemaReference),
@@ -295,6 +295,14 @@ impl Governance {
                 (!was_bound).then_some(reference)
             }
             Some(SchemaBinding::Inline(_)) | None => None,
+        }
+    }
+
+    /// The inline schema that this binds and what held `before` did not. The same goes for the stored schemas that it refers to.
+    pub fn newly_inlined(&self, before: Option<&Self>) -> Option<&str> {
+        match &self.schema {
+            Some(SchemaBinding::Inline(text)) if before.is_none_or(|before| before.schema != self.schema) => Some(text),
+            Some(_) | None => None,
         }
     }
 }

@@ -6,15 +6,19 @@ use serde::{Deserialize, Serialize};
 
 /// Most violations that one answer lists; one more, with keyword [`TOO_MANY`], says that there are others.
 pub const MAX_VIOLATIONS: usize = 50;
-/// Largest schema as text, in bytes.
+/// Largest schema as text at cluster version 1, in bytes.
 pub const MAX_SCHEMA_BYTES: usize = 256 * 1024;
+/// Largest schema as text from cluster version 2 on, in bytes; also of all stored schemas that one refers to.
+pub const MAX_SCHEMA_BYTES_V2: usize = 1024 * 1024;
+/// Most stored schemas that one schema refers to, directly or through others.
+pub const MAX_REFERENCED_SCHEMAS: usize = 32;
 /// Deepest nesting of JSON in a schema.
 pub const MAX_SCHEMA_DEPTH: usize = 32;
-/// Most subschemas of a schema, the root included.
+/// Most subschemas of a schema at cluster version 1, the root included.
 pub const MAX_SUBSCHEMAS: usize = 2_000;
-/// Most regular expressions (`pattern`, `patternProperties`) of a schema.
+/// Most regular expressions (`pattern`, `patternProperties`) of a schema at cluster version 1.
 pub const MAX_PATTERNS: usize = 200;
-/// Longest regular expression in bytes.
+/// Longest regular expression at cluster version 1, in bytes.
 pub const MAX_PATTERN_BYTES: usize = 1_024;
 /// Largest compiled regular expression in bytes; repetitions like `(\pL{100}){100}` exceed it.
 pub const MAX_COMPILED_PATTERN_BYTES: usize = 256 * 1024;
@@ -28,6 +32,15 @@ pub const MAX_ROTATION_DAYS: u32 = 36_500;
 pub const MAX_VIOLATION_TEXT_BYTES: usize = 512;
 /// Keyword of the violation that stands for all those over [`MAX_VIOLATIONS`].
 pub const TOO_MANY: &str = "too-many-violations";
+
+/// Largest schema as text in a cluster at `version`, in bytes.
+pub const fn max_schema_bytes(version: u16) -> usize {
+    if version < 2 {
+        MAX_SCHEMA_BYTES
+    } else {
+        MAX_SCHEMA_BYTES_V2
+    }
+}
 
 /// One rule of a schema that a value breaks. Never holds the value itself.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -369,12 +369,18 @@ pub fn value_digest(value: &ConfigValue) -> Digest {
 /// Duplicate members, numbers a double would round, lone surrogates and nesting over
 /// [`ConfigValue::MAX_DEPTH`] are refused, never altered.
 pub fn canonical_json_text(text: &str) -> Result<String, ValueError> {
-    canonical_json::canonicalize(text).map_err(|error| match error {
-        canonical_json::Error::Malformed(detail) => ValueError::Malformed(detail),
-        canonical_json::Error::InexactNumber(number) => ValueError::InexactNumber(number),
-        canonical_json::Error::DuplicateMember(name) => ValueError::DuplicateMember(name),
-        canonical_json::Error::TooDeep => ValueError::TooDeep {
-            limit: ConfigValue::MAX_DEPTH,
-        },
-    })
+    Ok(canonical_json::canonicalize(text)?)
+}
+
+impl From<canonical_json::Error> for ValueError {
+    fn from(error: canonical_json::Error) -> Self {
+        match error {
+            canonical_json::Error::Malformed(detail) => Self::Malformed(detail),
+            canonical_json::Error::InexactNumber(number) => Self::InexactNumber(number),
+            canonical_json::Error::DuplicateMember(name) => Self::DuplicateMember(name),
+            canonical_json::Error::TooDeep => Self::TooDeep {
+                limit: ConfigValue::MAX_DEPTH,
+            },
+        }
+    }
 }

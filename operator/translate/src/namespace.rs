@@ -11,7 +11,7 @@ use confman_api::namespace::{
     WarningMode, Workflow,
 };
 use confman_api::principal::{KUBERNETES_REALM, Principal};
-use confman_api::value::canonical_json_text;
+use confman_api::schema_text::canonical_text;
 use confman_crds::{
     Channel, ConfigNamespaceSpec, DeletionPolicy, HistoryRetention as RetentionSpec, PublishMode as PublishSpec, Roles,
     RollbackMode as RollbackSpec, Schema, SchemaConfigMapRef, WarningMode as WarningSpec, Workflow as WorkflowSpec,
@@ -173,7 +173,7 @@ fn schema(given: &Schema) -> Result<Option<SchemaBinding>, FieldError> {
     match (&given.inline, &given.reference, &given.config_map_ref) {
         (Some(text), None, None) => {
             super::check_depth("spec.schema.inline", text)?;
-            let text = canonical_json_text(text).map_err(|error| FieldError::new("spec.schema.inline", error))?;
+            let text = canonical_text(text).map_err(|error| FieldError::new("spec.schema.inline", error))?;
             Ok(Some(SchemaBinding::Inline(text)))
         }
         (None, Some(reference), None) => Ok(Some(SchemaBinding::Stored(SchemaReference {
@@ -256,6 +256,11 @@ mod tests {
         assert_eq!(
             inline("{\n  \"type\": \"object\",\n  \"minProperties\": 1\n}\n"),
             inline(r#"{"minProperties":1,"type":"object"}"#)
+        );
+        let bound = r#"{"maximum":9223372036854775807}"#;
+        assert_eq!(
+            inline(&format!("\u{feff}{bound}")),
+            Some(SchemaBinding::Inline(bound.to_owned()))
         );
     }
 

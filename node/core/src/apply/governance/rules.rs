@@ -17,7 +17,8 @@ use crate::namespace::{
 };
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
-use crate::schema::MAX_SCHEMA_BYTES;
+use crate::schema::max_schema_bytes;
+use crate::schema_text::referenced;
 use crate::state::StateView;
 use crate::webhook::WebhookTarget;
 
@@ -40,7 +41,10 @@ pub(crate) fn ended(settings: &NamespaceSettings) -> AuditChange {
 }
 
 /// Refuses settings that break a limit.
-pub(crate) fn check_settings(settings: &NamespaceSettings) -> Result<(), Rejection> {
+pub(crate) fn check_settings<V: StateView>(
+    context: &Context<'_, V>,
+    settings: &NamespaceSettings,
+) -> Result<(), Rejection> {
     let NamespaceSettings {
         display_name,
         description,
@@ -79,7 +83,7 @@ pub(crate) fn check_settings(settings: &NamespaceSettings) -> Result<(), Rejecti
     check_labels(labels)?;
     WebhookTarget::check_all(webhooks).map_err(|error| invalid("webhooks", error.to_string()))?;
     if let Some(SchemaBinding::Inline(text)) = schema {
-        check_length("schema.inline", Some(text), MAX_SCHEMA_BYTES)?;
+        check_schema_length(context, "schema.inline", text)?;
     }
     check_retention("historyRetention", *history_retention)?;
     workflow.map_or(Ok(()), |workflow| check_workflow("workflow", workflow))
@@ -121,7 +125,39 @@ pub(crate) fn check_new_schema<V: StateView>(
     {
         Err(schema_not_found(reference))?;
     }
+    if let Some(text) = governance.newly_inlined(before) {
+        check_references(context, actor, text)?;
+    }
     check_schema(context, governance)
+}
+
+/// Refuses a schema that is too large for the version of the cluster.
+pub(crate) fn check_schema_length<V: StateView>(
+    context: &Context<'_, V>,
+    field: &str,
+    text: &str,
+) -> Result<(), Rejection> {
+    let version = context.cluster().map_or(1, |cluster| cluster.version);
+    check_length(field, Some(text), max_schema_bytes(version))
+}
+
+/// Refuses a schema that refers to a stored one that is missing or that `actor` may not read.
+pub(crate) fn check_references<V: StateView>(context: &Context<'_, V>, actor: &Actor, text: &str) -> Step<(), V> {
+    if context.cluster()?.version < 2 {
+        return Ok(());
+    }
+    let read = |reference: &SchemaReference| -> Step<Option<String>, V> {
+        if !may(each(&context.lineage(&reference.path)?), actor, Action::ReadPublished) {
+            return Ok(None);
+        }
+        Ok(context
+            .view
+            .schema(reference)
+            .map_err(Stop::Fault)?
+            .map(|stored| stored.text))
+    };
+    referenced(text, read)??;
+    Ok(())
 }
 
 fn schema_not_found(reference: &SchemaReference) -> Rejection {

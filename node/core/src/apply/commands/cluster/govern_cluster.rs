@@ -50,7 +50,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         identity: identity::wanted(context, &wanted.identity)?,
         ..wanted.clone()
     };
-    check(wanted, &before, present)?;
+    check(context, wanted, &before, present)?;
     identity::check_stays_a_person(&before.identity, &wanted.identity, &caller)?;
     if says_again(statement.time, wanted, &before, cluster, present) {
         Err(Rejection::StaleGovernanceStamp)?;
@@ -76,10 +76,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
     Ok(journal.accept(Outcome::ClusterGoverned))
 }
 
-fn check(wanted: &ClusterGovernance, before: &ClusterGovernance, root: &ConfigNamespace) -> Result<(), Rejection> {
+fn check<V: StateView>(
+    context: &Context<'_, V>,
+    wanted: &ClusterGovernance,
+    before: &ClusterGovernance,
+    root: &ConfigNamespace,
+) -> Result<(), Rejection> {
     check_root_admins("rootAdmins", &wanted.root_admins, &wanted.identity)?;
     check_delegations(&wanted.delegations)?;
-    check_settings(&with_admins(root, wanted))?;
+    check_settings(context, &with_admins(root, wanted))?;
     match &root.claim {
         // Two objects that say who is in charge would take it from each other.
         Some(claim) if wanted.root_admins != before.root_admins => {

@@ -18,7 +18,7 @@ use crate::state::StateView;
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeclareNamespace) -> Step<Accepted, V> {
     check_stamp(context, command)?;
     check_claim(command)?;
-    check_settings(&command.settings)?;
+    check_settings(context, &command.settings)?;
     check_may_declare(context, &command.claim, &command.path)?;
     let lineage = context.lineage(&command.path)?;
     let statement = &command.governance.statement;

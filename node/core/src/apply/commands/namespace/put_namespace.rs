@@ -11,7 +11,7 @@ use crate::state::StateView;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespace) -> Step<Accepted, V> {
     let caller = context.authenticated(&command.actor, &command.path)?;
-    check_settings(&command.settings)?;
+    check_settings(context, &command.settings)?;
     let lineage = context.lineage(&command.path)?;
     let present = lineage.first().filter(|nearest| nearest.path == command.path);
     let revision = present.map_or(0, |namespace| namespace.revision);

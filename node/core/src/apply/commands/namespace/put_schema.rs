@@ -2,21 +2,21 @@
 
 use crate::access::Action;
 use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, Stop, check_length, check_may, granting_groups};
+use crate::apply::context::{Context, Step, Stop, check_may, granting_groups};
+use crate::apply::governance::rules::{check_references, check_schema_length};
 use crate::apply::journal::{Journal, Transition};
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
 use crate::namespace::SchemaReference;
 use crate::outcome::Outcome;
 use crate::proposal::PutSchema;
-use crate::schema::MAX_SCHEMA_BYTES;
 use crate::state::{Change, StateView, StoredSchema};
 
 use super::put_namespace::check_revision;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema) -> Step<Accepted, V> {
     let caller = context.authenticated(&command.actor, &command.path)?;
-    check_length("schema", Some(&command.text), MAX_SCHEMA_BYTES)?;
+    check_schema_length(context, "schema", &command.text)?;
     // A schema belongs to the admins of the namespace at its path, or of the nearest one above.
     let lineage = context.lineage(&command.path)?;
     check_may(&caller.actor, Action::Govern, &lineage, &command.path)?;
@@ -34,6 +34,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
     if previous.as_ref().is_some_and(|previous| previous.text == command.text) {
         return Ok(Accepted::unchanged(stored(last)));
     }
+    check_references(context, &caller.actor, &command.text)?;
     let change = AuditChange {
         previous_version: (last > 0).then_some(last),
         new_version: Some(last + 1),

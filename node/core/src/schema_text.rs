@@ -1,0 +1,103 @@
+//! The text of a schema: its canonical form, and the stored schemas that it refers to.
+
+use std::collections::BTreeMap;
+
+use crate::canonical_json;
+use crate::ids::NamespacePath;
+use crate::json::{Json, JsonNode};
+use crate::namespace::SchemaReference;
+use crate::outcome::Rejection;
+use crate::schema::{MAX_REFERENCED_SCHEMAS, MAX_SCHEMA_BYTES_V2};
+use crate::value::ValueError;
+
+/// The texts of stored schemas.
+pub type StoredTexts = BTreeMap<SchemaReference, String>;
+
+/// Canonical JSON of a schema. Unlike a value it may start with a byte-order mark and have any number: 64-bit integers keep
+/// their digits, and other numbers become the nearest double.
+pub fn canonical_text(text: &str) -> Result<String, ValueError> {
+    Ok(canonical_json::canonicalize_schema(without_bom(text))?)
+}
+
+/// Whether release 0.1.0 reads `text` as JSON: no byte-order mark, and no number that a double would round.
+pub fn is_exact_json(text: &str) -> bool {
+    canonical_json::is_exact(text)
+}
+
+fn without_bom(text: &str) -> &str {
+    text.strip_prefix('\u{feff}').unwrap_or(text)
+}
+
+impl SchemaReference {
+    /// What a `$ref` calls this revision: `confman:/shared/types?revision=3`.
+    pub fn uri(&self) -> String {
+        format!("confman:{}?revision={}", self.path, self.revision)
+    }
+
+    /// The inverse of [`Self::uri`]; a fragment is ignored.
+    pub fn from_uri(uri: &str) -> Option<Self> {
+        let uri = uri.split_once('#').map_or(uri, |(document, _)| document);
+        let (path, revision) = uri.strip_prefix("confman:")?.split_once("?revision=")?;
+        let reference = Self {
+            path: NamespacePath::parse(path).ok()?,
+            revision: revision.parse().ok()?,
+        };
+        (reference.uri() == uri).then_some(reference)
+    }
+}
+
+/// The stored schemas that `text` refers to, directly or through others. `read` returns none for one that is missing or that
+/// the caller may not see.
+///
+/// # Errors
+/// The outer one is that of `read`; the inner one names a missing schema or an exceeded limit.
+pub fn referenced<E>(
+    text: &str,
+    mut read: impl FnMut(&SchemaReference) -> Result<Option<String>, E>,
+) -> Result<Result<StoredTexts, Rejection>, E> {
+    let (mut found, mut bytes) = (StoredTexts::new(), 0);
+    let mut open = references(text);
+    while let Some(reference) = open.pop() {
+        if found.contains_key(&reference) {
+            continue;
+        }
+        let Some(text) = read(&reference)? else {
+            let SchemaReference { path, revision } = reference;
+            return Ok(Err(Rejection::SchemaNotFound { path, revision }));
+        };
+        bytes += text.len();
+        if found.len() == MAX_REFERENCED_SCHEMAS || bytes > MAX_SCHEMA_BYTES_V2 {
+            return Ok(Err(Rejection::InvalidField {
+                field: "schema".to_owned(),
+                detail: format!(
+                    "it may refer to at most {MAX_REFERENCED_SCHEMAS} stored schemas of {MAX_SCHEMA_BYTES_V2} bytes in all"
+                ),
+            }));
+        }
+        open.extend(references(&text));
+        found.insert(reference, text);
+    }
+    Ok(Ok(found))
+}
+
+/// Every stored schema that a `$ref` or `$dynamicRef` anywhere in `text` names.
+pub fn references(text: &str) -> Vec<SchemaReference> {
+    let document = Json::parse(without_bom(text));
+    let mut found = Vec::new();
+    let mut open: Vec<&Json<'_>> = document.iter().collect();
+    while let Some(json) = open.pop() {
+        match &json.node {
+            JsonNode::Plain | JsonNode::Text(_) => {}
+            JsonNode::Array(items) => open.extend(items),
+            JsonNode::Object(members) => {
+                for (name, member) in members {
+                    if let ("$ref" | "$dynamicRef", JsonNode::Text(uri)) = (name.as_ref(), &member.node) {
+                        found.extend(SchemaReference::from_uri(uri));
+                    }
+                    open.push(member);
+                }
+            }
+        }
+    }
+    found
+}
