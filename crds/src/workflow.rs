@@ -114,7 +114,7 @@ pub struct SchemaConfigMapRef {
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub name: String,
-    /// Its entry, JSON text of at most 262144 bytes, such as `schema.json`.
+    /// Its entry, JSON text of at most 1 MiB, such as `schema.json`.
     #[schemars(regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub key: String,

@@ -234,7 +234,7 @@ spec:
                         pattern: ^sha256:[0-9a-f]{64}$
                         type: string
                       key:
-                        description: Its entry, JSON text of at most 262144 bytes, such as `schema.json`.
+                        description: Its entry, JSON text of at most 1 MiB, such as `schema.json`.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[-._a-zA-Z0-9]+$

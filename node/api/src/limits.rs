@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::RequestSpec;
+use confman_core::schema::MAX_SCHEMA_BYTES_V2;
 use confman_core::value::ConfigValue;
 
 /// One limit.
@@ -52,6 +53,7 @@ limits! {
     REQUEST_BYTES = "request-bytes", RequestSpec::MAX_SET_BYTES, "bytes", "Most bytes of all values of a publish request, drafts included.";
     RESTORE_WALK = "restore-walk", 100_000, "events", "Most audit events of a namespace and its descendants after the time that it is restored to.";
     VALUE_DEPTH = "value-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of JSON in a body.";
+    SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema; 262144 bytes at cluster version 1.";
     BODY = "body", 2 * 1024 * 1024, "bytes", "Largest body of a request; a value in base64 fits.";
     BODIES = "bodies", 256 * 1024 * 1024, "bytes", "Most bytes of all bodies over 64 KiB that a node works on at once, half of them for one principal if it is alone; others wait.";
     BODY_TIME = "body-time", 30_000, "ms", "Longest time until the body of a request is complete.";

@@ -17,7 +17,7 @@ pub struct SchemaView {
     pub path: NamespacePath,
     /// Its revision: 1, 2, 3 …
     pub revision: u64,
-    /// The schema itself, JSON Schema 2020-12.
+    /// The JSON Schema itself.
     #[schema(value_type = Object)]
     pub schema: Box<RawValue>,
     /// Who stored it.

@@ -202,7 +202,13 @@ pub fn schema(bytes: &[u8]) {
         Ok(compiled) => compiled,
         Err(refused) => {
             let document = serde_json::from_str::<serde_json::Value>(source);
-            assert!(document.is_err() || document.is_ok_and(|document| document.pointer(&refused.pointer).is_some()));
+            let is_elsewhere = !refused.pointer.starts_with('/');
+            assert!(
+                is_elsewhere
+                    || document
+                        .ok()
+                        .is_none_or(|document| document.pointer(&refused.pointer).is_some())
+            );
             return;
         }
     };

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use confman_core::digest::Digest;
+use confman_core::schema_text::StoredTexts;
 use quick_cache::sync::Cache;
 
 use super::compile::CompiledSchema;
@@ -27,8 +28,18 @@ impl SchemaCache {
     /// # Errors
     /// Of [`CompiledSchema::compile`]; a refusal is kept too.
     pub fn get(&self, digest: Digest, text: &str) -> Result<Arc<CompiledSchema>, SchemaError> {
+        self.get_with(digest, text, &StoredTexts::new())
+    }
+
+    /// As [`Self::get`], with all stored schemas that `text` refers to. They never change, so the digest stands for them too.
+    pub fn get_with(
+        &self,
+        digest: Digest,
+        text: &str,
+        stored: &StoredTexts,
+    ) -> Result<Arc<CompiledSchema>, SchemaError> {
         debug_assert_eq!(digest, Digest::of(text.as_bytes()), "the digest is of the text");
-        let compile = || Ok::<_, Infallible>(CompiledSchema::compile(text).map(Arc::new));
+        let compile = || Ok::<_, Infallible>(CompiledSchema::compile_with(text, stored).map(Arc::new));
         let Ok(compiled) = self.0.get_or_insert_with(&digest, compile);
         compiled
     }

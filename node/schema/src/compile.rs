@@ -1,76 +1,95 @@
 //! From the text of a schema to a validator, with everything refused that is not safe or would be ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use confman_core::digest::Digest;
-use confman_core::schema::{KeyRules, MAX_COMPILED_PATTERN_BYTES, MAX_SCHEMA_BYTES};
-use confman_core::value::{ValueError, canonical_json_text};
-use jsonschema::{Draft, PatternOptions, ValidationError, ValidationOptions, Validator};
+use confman_core::schema::{KeyRules, MAX_COMPILED_PATTERN_BYTES, MAX_PATTERNS, MAX_SUBSCHEMAS};
+use confman_core::schema_text::StoredTexts;
+use jsonschema::error::ValidationErrorKind;
+use jsonschema::{PatternOptions, Retrieve, ValidationError, ValidationOptions, Validator};
 use serde_json::{Value, json};
 
-use super::confman;
-use super::cost::Cost;
+use super::budget::{self, Budget, Exhausted, charge};
+use super::documents::{self, Document, Offline, ROOT_URI};
 use super::error::{Defect, SchemaError, shortened};
-use super::graph;
-use super::survey::Survey;
+use super::instrument::{Annotation, COMPILE_TOLL, Compilations, Costs};
+use super::metered::{Metered, Part};
+use super::survey::{Survey, shape};
 use super::vocabulary::{self, Applies};
+use super::{confman, graph, version_one};
+
+/// Most different regular expressions of a schema.
+const MAX_DISTINCT_PATTERNS: usize = 500;
+
+/// Most of them that exceed [`MAX_COMPILED_PATTERN_BYTES`], as counted repetitions of a Unicode class do.
+const MAX_LARGE_PATTERNS: usize = 16;
+const MAX_LARGE_PATTERN_BYTES: usize = 4 * 1024 * 1024;
+
+/// What the validator is given.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Syntax {
+    /// As release 0.1.0 did it; nearly every schema compiles so.
+    Strict,
+    /// Large regular expressions, and references that lack their percent-encoding.
+    Lenient,
+}
 
 /// One accepted schema, ready to judge.
 pub struct CompiledSchema {
     digest: Digest,
     document: Value,
-    validator: Validator,
-    cost: Cost,
+    engine: Engine,
+}
+
+/// What is compiled from the documents of a schema.
+struct Engine {
+    validator: Validator<Metered>,
     parts: Vec<KeyPart>,
-    has_alternatives: bool,
     is_property_only: bool,
+    cluster_version: u16,
 }
 
 /// The rules that one subschema of the namespace gives keys.
 struct KeyPart {
     named: BTreeMap<String, KeyRules>,
-    matching: Vec<(Validator, KeyRules)>,
+    matching: Vec<(Validator<Metered>, KeyRules)>,
     additional: KeyRules,
 }
 
 impl CompiledSchema {
-    /// Checks and compiles `text`.
+    /// Checks and compiles `text`, which refers to no stored schema.
     ///
     /// # Errors
     /// Everything that is not safe to run or would silently be ignored; see [`Defect`].
     pub fn compile(text: &str) -> Result<Self, SchemaError> {
-        if text.len() > MAX_SCHEMA_BYTES {
-            let actual = text.len();
-            return Err(SchemaError::new("", Defect::TooLarge { actual }));
+        Self::compile_with(text, &StoredTexts::new())
+    }
+
+    /// As [`Self::compile`], with the `stored` schemas that `text` refers to.
+    pub fn compile_with(text: &str, stored: &StoredTexts) -> Result<Self, SchemaError> {
+        let (root, canonical) = Document::parse(ROOT_URI.to_owned(), text)?;
+        let mut named = vec![root];
+        for (reference, text) in stored {
+            named.push(Document::parse(reference.uri(), text)?.0);
         }
-        let canonical = canonical_json_text(text).map_err(|error| SchemaError::new("", not_json(error)))?;
-        let document: Value = serde_json::from_str(&canonical)
-            .map_err(|error| SchemaError::new("", Defect::Json(ValueError::Malformed(error.to_string()))))?;
-        let survey = Survey::of(&document)?;
-        let leaves_first = graph::leaves_first(&survey)?;
-        graph::check_places(&survey)?;
-        let cost = Cost::of(&survey, &leaves_first)?;
-        let validator = options()
-            .build(&without_name(&document))
-            .map_err(|error| check_patterns(&survey).err().unwrap_or_else(|| refused(&error)))?;
-        let rules = graph::rules(&survey, &leaves_first);
-        let of_namespace = graph::surely_of_namespace(&survey);
-        let parts = key_parts(&survey, &of_namespace, &rules)?;
-        let has_alternatives = survey.subschemas.iter().any(|subschema| {
-            let members = subschema.members.into_iter().flatten();
-            members
-                .map(|(keyword, _)| keyword.as_str())
-                .any(|keyword| ["anyOf", "oneOf"].contains(&keyword))
+        // A top-level `$id` is often no valid URI, or the same in several revisions. It counts only if a reference needs it.
+        let anonymous: Vec<_> = named.iter().map(Document::anonymous).collect();
+        let engine = budget::with_large_stack(|| match Engine::new(text, &anonymous) {
+            Err(error) if matches!(error.defect, Defect::Reference { .. }) => Engine::new(text, &named),
+            compiled => compiled,
         });
+        let document = named.swap_remove(0).json;
         Ok(Self {
+            engine: engine.map_err(|error| in_document(error, &document))?,
             digest: Digest::of(canonical.as_bytes()),
-            is_property_only: is_property_only(&survey, &of_namespace),
-            validator,
-            cost,
-            parts,
-            has_alternatives,
             document,
         })
+    }
+
+    /// The cluster version from which every member can compile this schema.
+    pub fn cluster_version(&self) -> u16 {
+        self.engine.cluster_version
     }
 
     /// Digest of the canonical text.
@@ -85,32 +104,24 @@ impl CompiledSchema {
 
     /// What the schema asks of `key`: everything that surely applies to it holds.
     pub fn key_rules(&self, key: &str) -> KeyRules {
-        self.parts
+        self.engine
+            .parts
             .iter()
             .fold(KeyRules::default(), |rules, part| rules.and(part.of_key(key)))
     }
 
     /// True if each key can be judged alone: no keyword of the schema looks at several keys.
     pub fn is_property_only(&self) -> bool {
-        self.is_property_only
+        self.engine.is_property_only
     }
 
-    pub(super) fn validator(&self) -> &Validator {
-        &self.validator
-    }
-
-    pub(super) fn cost(&self) -> &Cost {
-        &self.cost
-    }
-
-    /// True where an error carries copies of values: `anyOf` and `oneOf` keep what failed in each branch.
-    pub(super) fn has_alternatives(&self) -> bool {
-        self.has_alternatives
+    pub(super) fn validator(&self) -> &Validator<Metered> {
+        &self.engine.validator
     }
 
     /// True if some key has a rule for which `wanted` holds.
     pub(super) fn any_rule(&self, wanted: fn(&KeyRules) -> bool) -> bool {
-        self.parts.iter().any(|part| {
+        self.engine.parts.iter().any(|part| {
             let matching = part.matching.iter().map(|(_, rules)| rules);
             part.named
                 .values()
@@ -125,80 +136,172 @@ impl KeyPart {
     fn of_key(&self, key: &str) -> KeyRules {
         let named = self.named.get(key);
         let text = Value::from(key);
-        let matching = self.matching.iter().filter(|(pattern, _)| pattern.is_valid(&text));
+        let matching = self
+            .matching
+            .iter()
+            .filter(|(pattern, _)| pattern.is_valid(Part::root(&text)));
         let mut found: Vec<&KeyRules> = named.into_iter().chain(matching.map(|(_, rules)| rules)).collect();
         if found.is_empty() {
             found.push(&self.additional);
         }
         found.into_iter().cloned().fold(KeyRules::default(), KeyRules::and)
     }
+}
 
-    fn is_empty(&self) -> bool {
-        let matching = self.matching.iter().map(|(_, rules)| rules);
-        self.named
-            .values()
-            .chain(matching)
-            .chain([&self.additional])
-            .all(|rules| *rules == KeyRules::default())
+impl Engine {
+    /// Compiles the first of `documents`, whose text is `text`.
+    fn new(text: &str, documents: &[Document]) -> Result<Self, SchemaError> {
+        let registry = documents::registry(documents)?;
+        let survey = Survey::of(&documents[0], &registry)?;
+        let order = graph::order(&survey)?;
+        graph::check_places(&survey)?;
+        let patterns = patterns(&survey);
+        if patterns.len() > MAX_DISTINCT_PATTERNS {
+            return Err(SchemaError::too_many(
+                "",
+                "different regular expressions",
+                MAX_DISTINCT_PATTERNS,
+            ));
+        }
+        let is_version_one = version_one::accepts(text, &survey, &order);
+        let costs = Costs::of(&survey, &order.leaves_first);
+        // Whatever 0.1.0 compiled may be bound, and must go on compiling.
+        let first_steps = if is_version_one { 0 } else { costs.compile_steps() };
+        let (validator, syntax) = match build(documents, &costs, first_steps, Syntax::Strict)? {
+            Ok(validator) => (validator, Syntax::Strict),
+            Err(strict) => {
+                let is_large = |pattern: &&&str| compile_pattern(pattern, "", Syntax::Strict).is_err();
+                if patterns.keys().filter(is_large).nth(MAX_LARGE_PATTERNS).is_some() {
+                    return Err(refused(&strict, &patterns, Syntax::Strict));
+                }
+                let built = build(documents, &costs, costs.compile_steps(), Syntax::Lenient)?;
+                (
+                    built.map_err(|error| refused(&error, &patterns, Syntax::Lenient))?,
+                    Syntax::Lenient,
+                )
+            }
+        };
+        let of_namespace = graph::surely_of_namespace(&survey);
+        let joins_keys = |index: &usize| {
+            let subschema = &survey.subschemas[*index];
+            subschema
+                .members()
+                .any(|(keyword, _)| vocabulary::JOINING_KEYS.contains(&keyword.as_str()))
+                || subschema.edges.iter().any(|edge| edge.applies == Applies::Sometimes)
+        };
+        Ok(Self {
+            validator,
+            parts: key_parts(
+                &survey,
+                &of_namespace,
+                &graph::rules(&survey, &order.leaves_first),
+                syntax,
+            )?,
+            is_property_only: !of_namespace.iter().any(joins_keys),
+            cluster_version: if is_version_one && syntax == Syntax::Strict {
+                1
+            } else {
+                2
+            },
+        })
     }
 }
 
-fn not_json(error: ValueError) -> Defect {
-    if matches!(error, ValueError::TooDeep { .. }) {
-        Defect::TooDeep
-    } else {
-        Defect::Json(error)
-    }
+/// The validator of the first of `documents`, or what the validator crate says against it. `steps` are charged first.
+fn build(
+    documents: &[Document],
+    costs: &Costs,
+    steps: u64,
+    syntax: Syntax,
+) -> Result<Result<Validator<Metered>, ValidationError<'static>>, SchemaError> {
+    let instrument = |document| costs.instrument(document, syntax == Syntax::Lenient);
+    let instrumented: Vec<_> = documents.iter().map(instrument).collect();
+    let (root, stored) = (&instrumented[0], documents::registry(&instrumented[1..])?);
+    let compilations = Compilations::default();
+    let options = options(syntax).with_keyword(COMPILE_TOLL, move |subschema, steps, _| {
+        compilations.charge(subschema, steps);
+        Ok(Box::new(Annotation))
+    });
+    let options = options
+        .with_draft(root.draft())
+        .with_base_uri(ROOT_URI)
+        .with_registry(&stored);
+    let built = Budget::Full.run(|| {
+        charge(steps);
+        options.build(&root.json)
+    });
+    built.map_err(|Exhausted| {
+        let why = "too complex to compile: its references multiply into too many subschemas";
+        SchemaError::new("", Defect::Invalid(why.to_owned()))
+    })
 }
 
-/// 2020-12, formats enforced, regular expressions of the linear engine, nothing fetched.
-fn options() -> ValidationOptions<'static> {
+/// Known formats enforced, regular expressions of the linear engine, nothing fetched.
+fn options<'a>(syntax: Syntax) -> ValidationOptions<'a, Arc<dyn Retrieve>, Metered> {
     let patterns = PatternOptions::regex()
-        .size_limit(MAX_COMPILED_PATTERN_BYTES)
+        .size_limit(match syntax {
+            Syntax::Strict => MAX_COMPILED_PATTERN_BYTES,
+            Syntax::Lenient => MAX_LARGE_PATTERN_BYTES,
+        })
         .dfa_size_limit(MAX_COMPILED_PATTERN_BYTES);
-    jsonschema::options()
-        .with_draft(Draft::Draft202012)
-        .offline()
+    jsonschema::options_for::<Metered>()
+        .with_retriever(Offline)
         .should_validate_formats(true)
-        .should_ignore_unknown_formats(false)
         .with_pattern_options(patterns)
         .with_keyword(confman::ALLOWED_VALUES, confman::allowed_values)
+        // Optional assertions in drafts 6 and 7, which other validators do not make.
+        .with_keyword("contentEncoding", |_, _, _| Ok(Box::new(Annotation)))
+        .with_keyword("contentMediaType", |_, _, _| Ok(Box::new(Annotation)))
 }
 
-/// The document as the validator gets it: `$id` only names it, and must not change what a reference means.
-fn without_name(document: &Value) -> Value {
-    let mut document = document.clone();
-    if let Value::Object(members) = &mut document {
-        members.remove("$id");
-        members.remove("$schema");
+/// `error` at the nearest place that `document` has: the validator saw a copy with tolls.
+fn in_document(mut error: SchemaError, document: &Value) -> SchemaError {
+    while error.pointer.starts_with('/') && document.pointer(&error.pointer).is_none() {
+        error.pointer.truncate(error.pointer.rfind('/').unwrap_or(0));
     }
-    document
+    error
 }
 
 /// What the validator crate refused; the text never holds more than a short part of the schema.
-fn refused(error: &ValidationError<'_>) -> SchemaError {
-    let message = shortened(&error.masked_with("the value").to_string());
-    SchemaError::new(error.instance_path().as_str(), Defect::Invalid(message))
-}
-
-/// Compiles every regular expression alone, so that the one that was refused is named with its place.
-fn check_patterns(survey: &Survey<'_>) -> Result<(), SchemaError> {
-    for subschema in &survey.subschemas {
-        let pattern = subschema.members.and_then(|members| members.get("pattern"));
-        if let Some(pattern) = pattern.and_then(Value::as_str) {
-            compile_pattern(pattern, &format!("{}/pattern", subschema.pointer))?;
-        }
-        for (applies, target) in &subschema.edges {
-            if let Applies::Matching(pattern) = applies {
-                compile_pattern(pattern, &survey.subschemas[*target].pointer)?;
-            }
-        }
+fn refused(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, syntax: Syntax) -> SchemaError {
+    let pointer = error.instance_path().as_str();
+    // The meta-schema would only say that none of its alternatives fits.
+    if matches!(error.kind(), ValidationErrorKind::AnyOf { .. }) && pointer.ends_with("/type") {
+        let wanted = "array, boolean, integer, null, number, object, string, or a list of these";
+        return SchemaError::new(pointer, shape("type", wanted));
     }
-    Ok(())
+    let is_older_draft = (pointer.ends_with("/items") && error.instance().is_array())
+        || (pointer.contains("/exclusiveM") && error.instance().is_boolean());
+    let advice = if is_older_draft {
+        "; if this is of an older draft, name that in $schema"
+    } else {
+        ""
+    };
+    let mut patterns = patterns.iter();
+    let bad_pattern = patterns.find_map(|(pattern, pointer)| compile_pattern(pattern, pointer, syntax).err());
+    bad_pattern.unwrap_or_else(|| {
+        let message = shortened(&error.masked_with("the value").to_string());
+        SchemaError::new(pointer, Defect::Invalid(message + advice))
+    })
 }
 
-fn compile_pattern(pattern: &str, pointer: &str) -> Result<Validator, SchemaError> {
-    options().build(&json!({ "pattern": pattern })).map_err(|_| {
+/// Each regular expression with one of its places.
+fn patterns<'a>(survey: &Survey<'a>) -> BTreeMap<&'a str, String> {
+    let mut found = BTreeMap::new();
+    for subschema in &survey.subschemas {
+        found.extend(
+            subschema
+                .pattern()
+                .map(|pattern| (pattern, format!("{}/pattern", subschema.pointer))),
+        );
+        let of_names = subschema.name_patterns();
+        found.extend(of_names.map(|(pattern, target)| (pattern, survey.subschemas[target].pointer.clone())));
+    }
+    found
+}
+
+fn compile_pattern(pattern: &str, pointer: &str, syntax: Syntax) -> Result<Validator<Metered>, SchemaError> {
+    options(syntax).build(&json!({ "pattern": pattern })).map_err(|_| {
         let (pattern, why) = (
             shortened(pattern),
             "it is not one, or too large when compiled".to_owned(),
@@ -207,47 +310,45 @@ fn compile_pattern(pattern: &str, pointer: &str) -> Result<Validator, SchemaErro
     })
 }
 
+/// The subschemas of the namespace that give some key a rule.
 fn key_parts(
     survey: &Survey<'_>,
     of_namespace: &BTreeSet<usize>,
     rules: &[KeyRules],
+    syntax: Syntax,
 ) -> Result<Vec<KeyPart>, SchemaError> {
-    let mut parts = Vec::new();
-    for &index in of_namespace {
+    let (mut parts, mut patterns) = (Vec::new(), 0);
+    for subschema in of_namespace.iter().map(|index| &survey.subschemas[*index]) {
+        let edges = || subschema.edges.iter().filter(|edge| !edge.applies.in_place());
+        if edges().all(|edge| rules[edge.target] == KeyRules::default()) {
+            continue;
+        }
+        patterns += subschema.name_patterns().count();
+        if patterns > MAX_PATTERNS {
+            let what = "patternProperties beside the keywords of Confman";
+            return Err(SchemaError::too_many(&subschema.pointer, what, MAX_PATTERNS));
+        }
+        if parts.len() == MAX_SUBSCHEMAS {
+            let what = "subschemas that give keys the keywords of Confman";
+            return Err(SchemaError::too_many(&subschema.pointer, what, MAX_SUBSCHEMAS));
+        }
         let mut part = KeyPart {
             named: BTreeMap::new(),
             matching: Vec::new(),
             additional: KeyRules::default(),
         };
-        for (applies, target) in &survey.subschemas[index].edges {
-            let rules = rules[*target].clone();
-            match applies {
-                Applies::Property(name) => {
-                    part.named.insert(name.clone(), rules);
-                }
-                Applies::Matching(pattern) => {
-                    let pointer = &survey.subschemas[*target].pointer;
-                    part.matching.push((compile_pattern(pattern, pointer)?, rules));
-                }
-                Applies::Additional => part.additional = rules,
-                Applies::Always
-                | Applies::Sometimes
-                | Applies::Unevaluated
-                | Applies::Names
-                | Applies::Item(_)
-                | Applies::Items => {}
+        for edge in edges() {
+            let rules = rules[edge.target].clone();
+            if let Applies::Property(name) = edge.applies {
+                part.named.insert(name.to_owned(), rules);
+            } else if let Applies::Matching(pattern) = edge.applies {
+                let pointer = &survey.subschemas[edge.target].pointer;
+                part.matching.push((compile_pattern(pattern, pointer, syntax)?, rules));
+            } else if edge.applies == Applies::Additional {
+                part.additional = rules;
             }
         }
-        if !part.is_empty() {
-            parts.push(part);
-        }
+        parts.push(part);
     }
     Ok(parts)
-}
-
-fn is_property_only(survey: &Survey<'_>, of_namespace: &BTreeSet<usize>) -> bool {
-    of_namespace.iter().all(|index| {
-        let mut keywords = survey.subschemas[*index].members.into_iter().flatten();
-        keywords.all(|(keyword, _)| !vocabulary::joins_keys(keyword))
-    })
 }

@@ -8,7 +8,9 @@ use jsonschema::paths::Location;
 use jsonschema::{Keyword, ValidationError};
 use serde_json::{Map, Value};
 
+use super::budget::charge;
 use super::error::{Defect, SchemaError, shortened};
+use super::metered::{Metered, Part};
 use super::pointer::join;
 
 /// The keyword that may stand at any value, not only at a key.
@@ -68,7 +70,7 @@ fn is_description(text: &str) -> bool {
 }
 
 /// Value and description of each allowed value; none if the shape is wrong.
-pub(super) fn read_choices(value: &Value) -> Option<BTreeMap<String, String>> {
+fn read_choices(value: &Value) -> Option<BTreeMap<String, String>> {
     let members = value.as_object()?;
     if !(1..=MAX_ALLOWED_VALUES).contains(&members.len()) {
         return None;
@@ -92,31 +94,30 @@ pub(super) fn find(members: &Map<String, Value>, wanted: fn(&str) -> bool) -> Op
         .find(|name| is_ours(name) && wanted(name))
 }
 
-/// `x-confman-allowed-values` as a keyword of the validator.
-struct AllowedValues(BTreeMap<String, String>);
-
-impl AllowedValues {
-    fn allows(&self, value: &Value) -> bool {
-        match value {
-            Value::String(text) => self.0.contains_key(text),
-            // As the value is shown: `0.000001`, and not `1e-6`.
-            Value::Null | Value::Bool(_) | Value::Number(_) => self.0.contains_key(&canonical_json(value)),
-            Value::Array(_) | Value::Object(_) => false,
-        }
-    }
+/// `x-confman-allowed-values` as a keyword of the validator. The message of its error is its value as JSON.
+struct AllowedValues {
+    choices: BTreeMap<String, String>,
+    json: String,
 }
 
-impl<'i> Keyword<'i> for AllowedValues {
-    fn validate(&self, instance: &'i Value) -> Result<(), ValidationError<'i>> {
-        if self.allows(instance) {
-            Ok(())
-        } else {
-            Err(ValidationError::custom("not one of the allowed values"))
+impl<'i> Keyword<'i, Metered> for AllowedValues {
+    fn validate(&self, instance: Part<'i>) -> Result<(), ValidationError<'i>> {
+        if self.is_valid(instance) {
+            return Ok(());
         }
+        charge(self.json.len() as u64);
+        Err(ValidationError::custom(&self.json))
     }
 
-    fn is_valid(&self, instance: &'i Value) -> bool {
-        self.allows(instance)
+    fn is_valid(&self, instance: Part<'i>) -> bool {
+        match instance.look() {
+            Value::String(text) => self.choices.contains_key(text),
+            // As the value is shown: `0.000001`, and not `1e-6`.
+            value @ (Value::Null | Value::Bool(_) | Value::Number(_)) => {
+                self.choices.contains_key(&canonical_json(value))
+            }
+            Value::Array(_) | Value::Object(_) => false,
+        }
     }
 }
 
@@ -125,7 +126,8 @@ pub(super) fn allowed_values<'a>(
     _parent: &'a Map<String, Value>,
     value: &'a Value,
     _location: Location,
-) -> Result<Box<dyn for<'i> Keyword<'i>>, ValidationError<'a>> {
+) -> Result<Box<dyn for<'i> Keyword<'i, Metered>>, ValidationError<'a>> {
     let choices = read_choices(value).ok_or_else(|| ValidationError::schema("not a map of values"))?;
-    Ok(Box::new(AllowedValues(choices)))
+    let json = value.to_string();
+    Ok(Box::new(AllowedValues { choices, json }))
 }

@@ -24,11 +24,11 @@ fn place(pointer: &str) -> String {
 /// What is wrong with a schema.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Defect {
-    /// No I-JSON: malformed, a member twice, an inexact number.
+    /// No JSON: malformed, or a member twice.
     #[error("{0}")]
     Json(ValueError),
-    /// Larger than [`limits::MAX_SCHEMA_BYTES`].
-    #[error("the schema has {actual} bytes, the limit is {}", limits::MAX_SCHEMA_BYTES)]
+    /// Larger than [`limits::MAX_SCHEMA_BYTES_V2`].
+    #[error("the schema has {actual} bytes, the limit is {}", limits::MAX_SCHEMA_BYTES_V2)]
     TooLarge {
         /// Its size in bytes.
         actual: usize,
@@ -44,8 +44,8 @@ pub enum Defect {
         /// How many there may be.
         limit: usize,
     },
-    /// Another dialect than 2020-12.
-    #[error("$schema must be \"https://json-schema.org/draft/2020-12/schema\", at the top, or be left out")]
+    /// A `$schema` that is none of the drafts.
+    #[error("$schema must name draft 4, 6, 7, 2019-09 or 2020-12 of json-schema.org, or be left out for 2020-12")]
     Dialect,
     /// A keyword that begins like ours and is none of ours.
     #[error("unknown keyword {0:?}; the keywords of Confman are {KEYWORDS}")]
@@ -86,17 +86,14 @@ pub enum Defect {
     #[error("applies itself to the same value again and again: a recursive schema must go through properties or items")]
     Endless,
     /// A regular expression that is no linear one.
-    #[error(
-        "the regular expression {pattern:?} is refused (no look-around, no back-references, at most {} bytes): {why}",
-        limits::MAX_PATTERN_BYTES
-    )]
+    #[error("the regular expression {pattern:?} is refused (no look-around, no back-references): {why}")]
     Pattern {
         /// The expression, cut to 128 characters.
         pattern: String,
         /// What is wrong with it.
         why: String,
     },
-    /// Not valid by the rules of JSON Schema 2020-12.
+    /// Not valid by the rules of its draft.
     #[error("{0}")]
     Invalid(String),
 }
@@ -112,6 +109,11 @@ impl SchemaError {
             pointer: pointer.into(),
             defect,
         }
+    }
+
+    /// More than `limit` of `what`, at `pointer`.
+    pub(super) fn too_many(pointer: impl Into<String>, what: &'static str, limit: usize) -> Self {
+        Self::new(pointer, Defect::TooMany { what, limit })
     }
 }
 

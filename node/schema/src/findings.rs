@@ -2,27 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::canonical_json::canonical_json;
 use confman_core::digest::Digest;
 use confman_core::schema::{KeyRules, MAX_VIOLATION_TEXT_BYTES, Violation};
 use jsonschema::ValidationError;
 use jsonschema::error::{TypeKind, ValidationErrorKind};
+use serde_json::Value;
 
+use super::budget::{self, Budget, Exhausted, charge};
 use super::compile::CompiledSchema;
-use super::confman;
-use super::cost::Cost;
-use super::measure::Size;
+use super::metered::{ERROR_BYTES, Part};
 use super::object::NamespaceObject;
 use super::pointer::join;
 
-/// Most work of one validation (looks: places times keywords; steps of regular expressions: letters times their size): about
-/// a second.
-const MAX_WORK: u64 = 50_000_000;
-/// Work that may be done where others wait for it: about two milliseconds.
-const LITTLE_WORK: u64 = 100_000;
-/// Most looks of a listing of errors; bounds its memory.
-const MAX_LISTED_LOOKS: u64 = 300_000;
-/// Most bytes of values that a listing of errors may copy.
-const MAX_COPIED_BYTES: u64 = 64 * 1024 * 1024;
 /// Keyword of the violation that says that a value is too large for the schema.
 pub(super) const TOO_LARGE: &str = "too-large-for-schema";
 
@@ -43,36 +35,51 @@ pub(super) enum Findings {
     Unlisted(Violation),
 }
 
-/// Judges `object`; `rules` are those of all schemas together.
-pub(super) fn find(schema: &CompiledSchema, object: &NamespaceObject, rules: &dyn Fn(&str) -> KeyRules) -> Findings {
-    let Work { looks, steps, copied } = Work::of(schema, object);
-    if looks > MAX_WORK {
-        return Findings::Unlisted(too_large(
-            "the values are too large and too many for this schema to judge",
-        ));
+/// What all schemas together ask of a key.
+type Rules<'r> = &'r dyn Fn(&str) -> KeyRules;
+
+/// Judges `object`.
+pub(super) fn find(schema: &CompiledSchema, object: &NamespaceObject, rules: Rules<'_>) -> Findings {
+    find_within(Budget::Quick, schema, object, rules)
+        .or_else(|_| find_within(Budget::Full, schema, object, rules))
+        .unwrap_or_else(|why| Findings::Unlisted(too_large(why)))
+}
+
+/// True if [`find`] takes next to no time.
+pub(super) fn is_quick(schema: &CompiledSchema, object: &NamespaceObject, rules: Rules<'_>) -> bool {
+    find_within(Budget::Quick, schema, object, rules).is_ok()
+}
+
+fn find_within(
+    budget: Budget,
+    schema: &CompiledSchema,
+    object: &NamespaceObject,
+    rules: Rules<'_>,
+) -> Result<Findings, &'static str> {
+    let (validator, root) = (schema.validator(), Part::root(object.json()));
+    let is_valid = budget.run(|| validator.is_valid(root)).map_err(|Exhausted| {
+        "the values are too large for this schema to judge; long texts under counted repetitions such as {900} cost most"
+    })?;
+    if is_valid {
+        return Ok(Findings::None);
     }
-    if looks.saturating_add(steps) > MAX_WORK {
-        return Findings::Unlisted(too_large(
-            "the texts are too long for the regular expressions of this schema; counted repetitions such as {900} cost most",
-        ));
-    }
-    if schema.validator().is_valid(object.json()) {
-        return Findings::None;
-    }
-    if looks > MAX_LISTED_LOOKS || copied > MAX_COPIED_BYTES {
-        return Findings::Unlisted(too_large(
-            "the schema is broken, and the values are too large to list where",
-        ));
-    }
-    let errors = schema.validator().iter_errors(object.json());
-    let found: Vec<_> = errors
-        .flat_map(|error| translate(schema, object, rules, &error))
-        .collect();
-    if found.is_empty() {
+    let found = budget.run(|| {
+        budget::start_listing();
+        let (mut of_keys, mut found) = (BTreeMap::new(), Vec::new());
+        for error in validator.iter_errors(root) {
+            let key = key_of(error.instance_path().as_str());
+            let of_key = || key.as_deref().map(rules).unwrap_or_default();
+            let rules = of_keys.entry(key.clone()).or_insert_with(of_key);
+            found.extend(translate(object, key.as_deref(), rules, &error));
+        }
+        found
+    });
+    let found = found.map_err(|Exhausted| "the schema is broken, and the values are too large to list where")?;
+    Ok(if found.is_empty() {
         Findings::None
     } else {
         Findings::Listed(found)
-    }
+    })
 }
 
 fn too_large(message: &str) -> Violation {
@@ -84,61 +91,26 @@ fn too_large(message: &str) -> Violation {
     }
 }
 
-/// What it takes to judge an object by one schema.
-#[derive(Default)]
-pub(super) struct Work {
-    looks: u64,
-    /// Of regular expressions.
-    steps: u64,
-    /// Bytes that a listing would copy or digest: each error may do so with the value it is about. Only alternatives do so
-    /// with the namespace as a whole.
-    copied: u64,
-}
-
-impl Work {
-    pub(super) fn of(schema: &CompiledSchema, object: &NamespaceObject) -> Self {
-        let Cost { looks, steps } = schema.cost();
-        let (mut work, mut bytes) = (Self::default(), 0_u64);
-        work.looks = looks.of_namespace();
-        for (key, value, _) in object.entries() {
-            let (size, per_place) = (Size::of(value), looks.of_key(key).max(1));
-            let letters = size.letters.saturating_mul(steps.of_key(key));
-            let of_name = (key.len() as u64).saturating_mul(steps.of_namespace());
-            work.looks = work.looks.saturating_add(size.places.saturating_mul(per_place));
-            work.steps = work.steps.saturating_add(letters).saturating_add(of_name);
-            work.copied = work.copied.saturating_add(size.copies.saturating_mul(per_place));
-            bytes += size.bytes;
-        }
-        if schema.has_alternatives() {
-            work.copied = work.copied.saturating_add(bytes.saturating_mul(looks.of_namespace()));
-        }
-        work
-    }
-
-    /// True if it takes next to no time.
-    pub(super) fn is_little(&self) -> bool {
-        self.looks.saturating_add(self.steps) <= LITTLE_WORK
-    }
-}
-
-/// The findings of one error; several where it names several properties, none where a reference stands for the value.
+/// The findings of one error in `key`; several where it names several properties, none where a reference stands for the value.
 fn translate(
-    schema: &CompiledSchema,
     object: &NamespaceObject,
-    rules: &dyn Fn(&str) -> KeyRules,
+    key: Option<&str>,
+    rules: &KeyRules,
     error: &ValidationError<'_>,
 ) -> Vec<Finding> {
     let pointer = error.instance_path().as_str();
-    let key = key_of(pointer);
-    let rules = key.as_deref().map(rules).unwrap_or_default();
-    if let Some((_, form)) = key.as_deref().and_then(|key| object.get(key)) {
+    if let Some((_, form)) = key.and_then(|key| object.get(key)) {
         let is_about_shape = !matches!(error.kind(), ValidationErrorKind::FalseSchema);
-        if is_about_shape && form.stands_in_under(&rules) {
+        if is_about_shape && form.stands_in_under(rules) {
             return Vec::new();
         }
     }
     let keyword = keyword(error);
-    let value = is_about_value(error).then(|| Digest::of_canonical(error.instance().as_ref()));
+    let value = is_about_value(error).then(|| {
+        let text = canonical_json(&offending_value(object, error));
+        charge(text.len() as u64);
+        Digest::of(text.as_bytes())
+    });
     let faults = match unexpected(object, error) {
         Some(names) => {
             let fault = |name: &String| {
@@ -152,12 +124,20 @@ fn translate(
         None => vec![(pointer.to_owned(), message(error))],
     };
     let finding = |(pointer, message): (String, String)| {
-        let rule = error.schema_path().as_str();
+        let (rule, choices) = (error.schema_path().as_str(), choices(error));
+        charge(ERROR_BYTES * (1 + choices.len() as u64) + (pointer.len() + rule.len() + message.len()) as u64);
         let identity = Digest::of_canonical(&(&pointer, rule, &message, value));
-        let violation = violation(&pointer, &keyword, message, choices(schema, error), &rules);
+        let violation = violation(&pointer, &keyword, message, choices, rules);
         Finding { identity, violation }
     };
     faults.into_iter().map(finding).collect()
+}
+
+/// The value that an error is about; where no property is allowed, that of the first one.
+fn offending_value<'o>(object: &'o NamespaceObject, error: &ValidationError<'_>) -> Option<&'o Value> {
+    let value = object.json().pointer(error.instance_path().as_str())?;
+    let first = value.as_object().and_then(|members| members.values().next());
+    first.filter(|_| allows_no_property(error)).or(Some(value))
 }
 
 /// The properties that an error names as unexpected. Where a schema allows none at all, the validator names none.
@@ -248,16 +228,15 @@ fn keyword(error: &ValidationError<'_>) -> String {
     }
     // Some keywords share a kind of error; the place in the schema names the right one.
     let last = error.schema_path().as_str().rsplit('/').next();
-    let last = last.filter(|last| ["dependentRequired", "minContains", "maxContains"].contains(last));
+    let last = last.filter(|last| ["dependencies", "dependentRequired", "minContains", "maxContains"].contains(last));
     last.unwrap_or(error.kind().keyword()).to_owned()
 }
 
-fn choices(schema: &CompiledSchema, error: &ValidationError<'_>) -> BTreeMap<String, String> {
-    if error.kind().keyword() != confman::ALLOWED_VALUES {
+fn choices(error: &ValidationError<'_>) -> BTreeMap<String, String> {
+    let ValidationErrorKind::Custom { message, .. } = error.kind() else {
         return BTreeMap::new();
-    }
-    let choices = schema.document().pointer(error.schema_path().as_str());
-    choices.and_then(confman::read_choices).unwrap_or_default()
+    };
+    serde_json::from_str(message).unwrap_or_default()
 }
 
 /// What is wrong, in words of the schema only: never with the value.
@@ -297,9 +276,9 @@ fn message(error: &ValidationError<'_>) -> String {
             let name = error.instance().as_str().unwrap_or_default();
             format!("the name {name:?} {}", message(error))
         }
-        ValidationErrorKind::Custom { message, .. } => message.clone(),
-        kind @ (ValidationErrorKind::AdditionalItems { .. }
-        | ValidationErrorKind::AdditionalProperties { .. }
+        ValidationErrorKind::Custom { .. } => "not one of the allowed values".to_owned(),
+        ValidationErrorKind::AdditionalItems { limit } => format!("has more than {limit} items"),
+        kind @ (ValidationErrorKind::AdditionalProperties { .. }
         | ValidationErrorKind::BacktrackLimitExceeded { .. }
         | ValidationErrorKind::RegexEngineFailure { .. }
         | ValidationErrorKind::ContentEncoding { .. }

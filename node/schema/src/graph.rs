@@ -6,21 +6,28 @@ use confman_core::schema::KeyRules;
 
 use super::confman;
 use super::error::{Defect, SchemaError};
-use super::survey::Survey;
+use super::survey::{Edge, Survey};
 use super::vocabulary::Applies;
 
 /// Longest chain of subschemas that judge the same value; bounds the stack.
-pub(super) const MAX_CHAIN: usize = 24;
+const MAX_CHAIN: usize = 64;
 
-/// The subschemas, those that others apply to the same value first.
-pub(super) fn leaves_first(survey: &Survey<'_>) -> Result<Vec<usize>, SchemaError> {
+/// The subschemas in the order in which they apply each other to the same value.
+pub(super) struct Order {
+    /// Those that others apply come first.
+    pub(super) leaves_first: Vec<usize>,
+    pub(super) longest_chain: usize,
+}
+
+/// Orders the subschemas; refuses references that loop without consuming any of the value.
+pub(super) fn order(survey: &Survey<'_>) -> Result<Order, SchemaError> {
     let count = survey.subschemas.len();
     let mut waits_for = vec![0_usize; count];
     let mut appliers = vec![Vec::new(); count];
     for (index, subschema) in survey.subschemas.iter().enumerate() {
-        for (_, target) in subschema.edges.iter().filter(|(applies, _)| applies.in_place()) {
+        for target in subschema.in_place() {
             waits_for[index] += 1;
-            appliers[*target].push(index);
+            appliers[target].push(index);
         }
     }
     let mut order: Vec<usize> = (0..count).filter(|index| waits_for[*index] == 0).collect();
@@ -31,9 +38,9 @@ pub(super) fn leaves_first(survey: &Survey<'_>) -> Result<Vec<usize>, SchemaErro
         for &applier in &appliers[done] {
             chain[applier] = chain[applier].max(chain[done] + 1);
             if chain[applier] > MAX_CHAIN {
-                let (what, limit) = ("subschemas in a chain that judges the same value", MAX_CHAIN);
+                let what = "subschemas in a chain that judges the same value";
                 let pointer = survey.subschemas[applier].pointer.as_str();
-                return Err(SchemaError::new(pointer, Defect::TooMany { what, limit }));
+                return Err(SchemaError::too_many(pointer, what, MAX_CHAIN));
             }
             waits_for[applier] -= 1;
             if waits_for[applier] == 0 {
@@ -43,7 +50,10 @@ pub(super) fn leaves_first(survey: &Survey<'_>) -> Result<Vec<usize>, SchemaErro
     }
     match (0..count).find(|index| waits_for[*index] > 0) {
         Some(stuck) => Err(endless(survey, &waits_for, stuck)),
-        None => Ok(order),
+        None => Ok(Order {
+            leaves_first: order,
+            longest_chain: chain.into_iter().max().unwrap_or(0),
+        }),
     }
 }
 
@@ -52,9 +62,8 @@ fn endless(survey: &Survey<'_>, waits_for: &[usize], stuck: usize) -> SchemaErro
     let mut seen = BTreeSet::new();
     let mut current = stuck;
     while seen.insert(current) {
-        let edges = survey.subschemas[current].edges.iter();
-        let next = edges.filter(|(applies, target)| applies.in_place() && waits_for[*target] > 0);
-        current = next.map(|(_, target)| *target).next().unwrap_or(current);
+        let mut applied = survey.subschemas[current].in_place();
+        current = applied.find(|target| waits_for[*target] > 0).unwrap_or(current);
     }
     SchemaError::new(survey.subschemas[current].pointer.as_str(), Defect::Endless)
 }
@@ -75,21 +84,26 @@ enum Role {
     KeySometimes,
     /// Something inside the value of a key, or a name.
     Inside,
+    /// Nothing: the draft ignores a keyword on the way to it.
+    Ignored,
 }
 
 impl Role {
-    fn of_target(self, applies: &Applies) -> Self {
+    fn of_target(self, edge: &Edge<'_>) -> Self {
+        if edge.is_ignored || self == Self::Ignored {
+            return Self::Ignored;
+        }
         let at_key = |sure, unsure| match self {
             Self::Namespace => sure,
             Self::NamespaceSometimes => unsure,
-            Self::Key | Self::KeySometimes | Self::Inside => Self::Inside,
+            Self::Key | Self::KeySometimes | Self::Inside | Self::Ignored => Self::Inside,
         };
-        match applies {
+        match edge.applies {
             Applies::Always => self,
             Applies::Sometimes => match self {
                 Self::Namespace | Self::NamespaceSometimes => Self::NamespaceSometimes,
                 Self::Key | Self::KeySometimes => Self::KeySometimes,
-                Self::Inside => Self::Inside,
+                Self::Inside | Self::Ignored => self,
             },
             Applies::Property(_) | Applies::Matching(_) | Applies::Additional => at_key(Self::Key, Self::KeySometimes),
             Applies::Unevaluated => at_key(Self::KeySometimes, Self::KeySometimes),
@@ -102,13 +116,17 @@ impl Role {
         let but_choices: fn(&str) -> bool = |name| name != confman::ALLOWED_VALUES;
         match self {
             Self::Key => None,
+            Self::Ignored => Some((
+                |_| true,
+                "would be ignored: it stands below a keyword that this draft does not have, or ignores beside $ref",
+            )),
             Self::Namespace | Self::NamespaceSometimes => Some((
                 |_| true,
                 "stands at the namespace: it must stand at a key, below properties",
             )),
             Self::KeySometimes => Some((
                 but_choices,
-                "stands under a condition (anyOf, oneOf, not, if, dependentSchemas, unevaluatedProperties): it must hold always",
+                "stands under a condition (anyOf, oneOf, not, if, dependencies, dependentSchemas, unevaluatedProperties): it must hold always",
             )),
             Self::Inside => Some((
                 but_choices,
@@ -118,21 +136,33 @@ impl Role {
     }
 }
 
-/// Refuses every keyword of ours that would not do what it says where it stands.
+/// Refuses what would not do what it says where it is applied: a reference to nowhere, or a misplaced keyword of ours.
 pub(super) fn check_places(survey: &Survey<'_>) -> Result<(), SchemaError> {
     let mut seen = BTreeSet::from([(0, Role::Namespace)]);
     let mut open = vec![(0, Role::Namespace)];
     while let Some((index, role)) = open.pop() {
         let subschema = &survey.subschemas[index];
-        if let (Some(members), Some((wanted, why))) = (subschema.members, role.refuses())
-            && let Some(keyword) = confman::find(members, wanted)
-        {
-            let keyword = keyword.to_owned();
-            let pointer = format!("{}/{keyword}", subschema.pointer);
-            return Err(SchemaError::new(pointer, Defect::Misplaced { keyword, why }));
+        if let Some(error) = subschema.unresolved.as_ref().filter(|_| role != Role::Ignored) {
+            return Err(error.clone());
         }
-        for (applies, target) in &subschema.edges {
-            let next = (*target, role.of_target(applies));
+        // The other keywords of ours are not the validator's, and hold beside `$ref` in every draft.
+        let beside_reference: Option<Refusal> = subschema.is_bare_reference().then_some((
+            |name| name == confman::ALLOWED_VALUES,
+            "would be ignored beside $ref in this draft: put the $ref in allOf",
+        ));
+        for (wanted, why) in role.refuses().into_iter().chain(beside_reference) {
+            if let Some(keyword) = subschema
+                .json
+                .as_object()
+                .and_then(|members| confman::find(members, wanted))
+            {
+                let keyword = keyword.to_owned();
+                let pointer = format!("{}/{keyword}", subschema.pointer);
+                return Err(SchemaError::new(pointer, Defect::Misplaced { keyword, why }));
+            }
+        }
+        for edge in &subschema.edges {
+            let next = (edge.target, role.of_target(edge));
             if seen.insert(next) {
                 open.push(next);
             }
@@ -141,21 +171,19 @@ pub(super) fn check_places(survey: &Survey<'_>) -> Result<(), SchemaError> {
     Ok(())
 }
 
+/// The subschemas that the one at `index` always applies to the same value.
+fn always_applied(survey: &Survey<'_>, index: usize) -> impl Iterator<Item = usize> {
+    let edges = survey.subschemas[index].edges.iter();
+    let always = edges.filter(|edge| edge.applies == Applies::Always && !edge.is_ignored);
+    always.map(|edge| edge.target)
+}
+
 /// The rules of each subschema and of all that it always applies.
 pub(super) fn rules(survey: &Survey<'_>, leaves_first: &[usize]) -> Vec<KeyRules> {
-    let mut rules: Vec<KeyRules> = survey
-        .subschemas
-        .iter()
-        .map(|subschema| subschema.rules.clone())
-        .collect();
+    let mut rules = vec![KeyRules::default(); survey.subschemas.len()];
     for &index in leaves_first {
-        for (_, target) in survey.subschemas[index]
-            .edges
-            .iter()
-            .filter(|(applies, _)| *applies == Applies::Always)
-        {
-            rules[index] = std::mem::take(&mut rules[index]).and(rules[*target].clone());
-        }
+        let applied = always_applied(survey, index).map(|target| rules[target].clone());
+        rules[index] = applied.fold(survey.subschemas[index].rules.clone(), KeyRules::and);
     }
     rules
 }
@@ -165,15 +193,7 @@ pub(super) fn surely_of_namespace(survey: &Survey<'_>) -> BTreeSet<usize> {
     let mut seen = BTreeSet::from([0]);
     let mut open = vec![0];
     while let Some(index) = open.pop() {
-        for (_, target) in survey.subschemas[index]
-            .edges
-            .iter()
-            .filter(|(applies, _)| *applies == Applies::Always)
-        {
-            if seen.insert(*target) {
-                open.push(*target);
-            }
-        }
+        open.extend(always_applied(survey, index).filter(|target| seen.insert(*target)));
     }
     seen
 }

@@ -8,7 +8,7 @@ use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY, Violation};
 
 use super::compile::CompiledSchema;
 use super::confman;
-use super::findings::{self, Findings, Work};
+use super::findings::{self, Findings};
 use super::object::{Form, Held, NamespaceObject};
 
 /// All schemas of a namespace; every one of them must hold.
@@ -81,10 +81,10 @@ impl Holding {
 
     /// True if it takes next to no time to judge `object`.
     pub fn is_quick(&self, object: &NamespaceObject) -> bool {
-        let schemas = self.schemas.iter();
-        schemas
-            .map(|schema| Work::of(schema, object))
-            .all(|work| work.is_little())
+        let rules = |key: &str| self.key_rules(key);
+        self.schemas
+            .iter()
+            .all(|schema| findings::is_quick(schema, object, &rules))
     }
 
     /// True if `key` may become as in `after`, whatever it was before; false if that is to be looked at.

@@ -3,22 +3,25 @@
 //! Pure evaluation over JSON values; no storage, no HTTP. A text becomes a [`CompiledSchema`] (once per digest, in a
 //! [`SchemaCache`]); the schemas that hold for a namespace form a [`Holding`], which judges changes of one key.
 //!
-//! Nothing of a schema is trusted. It is surveyed before the validator crate sees it: its size, its references, its
-//! `x-confman-*` keywords and the work it can make. What it would be unsafe or misleading to accept is refused with
-//! the place and the limit.
+//! The `jsonschema` crate checks, resolves and evaluates schemas. This crate adds the `x-confman-*` keywords and bounds the
+//! work: `survey` and `graph` refuse what would loop or explode in the compiler, and validation runs on a `budget`.
 
+mod budget;
 mod cache;
 mod compile;
 mod confman;
-mod cost;
+mod documents;
 mod error;
 mod findings;
 mod graph;
 mod holding;
+mod instrument;
 mod measure;
+mod metered;
 mod object;
 mod pointer;
 mod survey;
+mod version_one;
 mod vocabulary;
 
 #[cfg(test)]

@@ -1,8 +1,31 @@
 //! JSON Pointers into schemas and values.
 
 use confman_core::json::pointer_token;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 /// `pointer` with one more token (RFC 6901).
 pub(super) fn join(pointer: &str, token: &str) -> String {
     format!("{pointer}{}", pointer_token(token))
+}
+
+/// The fragment of a reference without its percent-encoding; empty if it has none.
+pub(super) fn fragment(reference: &str) -> String {
+    let encoded = reference.split_once('#').map_or("", |(_, fragment)| fragment);
+    percent_decode_str(encoded).decode_utf8_lossy().into_owned()
+}
+
+/// `reference` with its fragment percent-encoded. Generators write names such as `List<String>` as they are.
+pub(super) fn encoded(reference: &str) -> String {
+    const NOT_IN_FRAGMENT: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'/')
+        .remove(b'~')
+        .remove(b'-')
+        .remove(b'_')
+        .remove(b'.');
+    match reference.split_once("#/") {
+        Some((uri, _)) if !uri.contains('#') => {
+            format!("{uri}#{}", utf8_percent_encode(&fragment(reference), NOT_IN_FRAGMENT))
+        }
+        Some(_) | None => reference.to_owned(),
+    }
 }

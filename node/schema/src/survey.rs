@@ -1,301 +1,385 @@
-//! Reads a schema once: where its subschemas are, which applies to what, and what in it is not allowed.
+//! Finds the subschemas of a schema and which applies which. The registry resolves the references, as it does for the validator.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use confman_core::schema::{KeyRules, MAX_PATTERN_BYTES, MAX_PATTERNS, MAX_SCHEMA_DEPTH, MAX_SUBSCHEMAS};
+use confman_core::schema::{KeyRules, MAX_SUBSCHEMAS};
+use jsonschema::{Draft, Registry, Uri};
 use serde_json::{Map, Value};
 
 use super::confman;
+use super::documents::{Document, ROOT_URI};
 use super::error::{Defect, SchemaError, shortened};
-use super::pointer::join;
+use super::pointer::{fragment, join};
 use super::vocabulary::{self, Applicator, Applies};
 
-/// The only dialect.
-const DIALECT: &str = "https://json-schema.org/draft/2020-12/schema";
+/// Most subschemas of a schema and the stored schemas that it refers to.
+const MAX_SUBSCHEMAS_V2: usize = 50_000;
+/// Most bytes of the pointers of all subschemas, which the validator keeps too.
+const MAX_POINTER_BYTES: usize = 16 * 1024 * 1024;
 
 /// One subschema.
 pub(super) struct Subschema<'a> {
-    /// Where it is in the document.
+    /// Where it is: a JSON pointer, behind the URI of its document if that is another one.
     pub(super) pointer: String,
-    /// Its keywords; none of a boolean schema.
-    pub(super) members: Option<&'a Map<String, Value>>,
-    /// What it applies, in the order of its keywords.
-    pub(super) edges: Vec<(Applies, usize)>,
+    pub(super) json: &'a Value,
+    /// What it applies.
+    pub(super) edges: Vec<Edge<'a>>,
     /// The rules its own keywords give a key.
     pub(super) rules: KeyRules,
+    /// Why one of its references leads nowhere; an error once the subschema is applied.
+    pub(super) unresolved: Option<SchemaError>,
+    pub(super) draft: Draft,
+    base: Arc<Uri<String>>,
 }
 
-/// All subschemas of a document; the first is the document itself.
+/// One subschema that another applies.
+#[derive(Clone, Copy)]
+pub(super) struct Edge<'a> {
+    pub(super) applies: Applies<'a>,
+    pub(super) target: usize,
+    /// The draft does not have the keyword, or ignores it beside `$ref`.
+    pub(super) is_ignored: bool,
+}
+
+impl<'a> Subschema<'a> {
+    /// Its keywords; none of a boolean schema.
+    pub(super) fn members(&self) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
+        self.json.as_object().into_iter().flatten()
+    }
+
+    /// Its regular expression for strings.
+    pub(super) fn pattern(&self) -> Option<&'a str> {
+        self.json.get("pattern")?.as_str()
+    }
+
+    /// Its regular expressions for names, each with the subschema that it selects.
+    pub(super) fn name_patterns(&self) -> impl Iterator<Item = (&'a str, usize)> {
+        self.edges.iter().filter_map(|edge| {
+            let Applies::Matching(pattern) = edge.applies else {
+                return None;
+            };
+            Some((pattern, edge.target))
+        })
+    }
+
+    /// The subschemas that it applies to the same value.
+    pub(super) fn in_place(&self) -> impl Iterator<Item = usize> {
+        let edges = self.edges.iter().filter(|edge| edge.applies.in_place());
+        edges.map(|edge| edge.target)
+    }
+
+    /// True if it has `unevaluatedProperties` or `unevaluatedItems`.
+    pub(super) fn has_unevaluated(&self) -> bool {
+        self.edges.iter().any(|edge| edge.applies == Applies::Unevaluated)
+    }
+
+    /// Up to draft 7, the keywords beside `$ref` are ignored.
+    pub(super) fn is_bare_reference(&self) -> bool {
+        self.draft < Draft::Draft201909 && self.json.get("$ref").is_some()
+    }
+}
+
+/// All subschemas of a schema; the first is the schema itself.
 #[derive(Default)]
 pub(super) struct Survey<'a> {
     pub(super) subschemas: Vec<Subschema<'a>>,
-    by_pointer: BTreeMap<String, usize>,
-    anchors: BTreeMap<String, usize>,
-    references: Vec<(usize, &'static str, String)>,
-    patterns: usize,
+    /// How many were found by keywords from the top. The others, found through references, follow them.
+    pub(super) nested: usize,
+    /// Each reference: its subschema, keyword and text.
+    pub(super) references: Vec<(usize, &'a str, &'a str)>,
+    /// The subschemas with an `$id`, by their URI.
+    resources: BTreeMap<String, Vec<&'a Value>>,
+    by_address: BTreeMap<(*const Value, String), usize>,
+    /// Values that are neither subschemas nor data, such as those of unknown keywords.
+    skipped: Vec<(String, &'a Value)>,
+    pointer_bytes: usize,
 }
 
 impl<'a> Survey<'a> {
-    /// Walks the whole document; every reference is resolved.
-    pub(super) fn of(document: &'a Value) -> Result<Self, SchemaError> {
-        check_depth(document, String::new(), 0)?;
+    /// Walks `root` and whatever it refers to in `registry`.
+    pub(super) fn of(root: &'a Document, registry: &'a Registry<'a>) -> Result<Self, SchemaError> {
+        if !is_schema(&root.json) {
+            return Err(SchemaError::new("", shape("a schema", "an object, true or false")));
+        }
         let mut survey = Self::default();
-        survey.enter(document, "")?;
-        survey.resolve_references()?;
+        let base = jsonschema::uri::from_str(ROOT_URI).map_err(|error| invalid("", &error))?;
+        survey.enter_nested(registry, &root.json, String::new(), (&Arc::new(base), root.draft()))?;
+        survey.nested = survey.subschemas.len();
+        survey.resolve_references(registry)?;
+        survey.check_skipped()?;
         Ok(survey)
     }
 
-    fn enter(&mut self, schema: &'a Value, pointer: &str) -> Result<usize, SchemaError> {
-        let members = match schema {
-            Value::Bool(_) => None,
-            Value::Object(members) => Some(members),
-            Value::Null | Value::Number(_) | Value::String(_) | Value::Array(_) => {
-                Err(SchemaError::new(pointer, shape("a schema", "an object, true or false")))?
-            }
-        };
-        let index = self.subschemas.len();
-        if index >= MAX_SUBSCHEMAS {
-            let (what, limit) = ("subschemas", MAX_SUBSCHEMAS);
-            Err(SchemaError::new(pointer, Defect::TooMany { what, limit }))?;
+    /// True if the subschemas belong to several documents or `$id`s.
+    pub(super) fn has_several_resources(&self) -> bool {
+        self.subschemas.array_windows().any(|[one, next]| one.base != next.base)
+    }
+
+    /// Enters a subschema that may change the base URI and the draft of its parent.
+    fn enter_nested(
+        &mut self,
+        registry: &Registry<'_>,
+        json: &'a Value,
+        pointer: String,
+        (base, draft): (&Arc<Uri<String>>, Draft),
+    ) -> Result<usize, SchemaError> {
+        let draft = draft.detect(json);
+        if draft == Draft::Unknown {
+            return Err(SchemaError::new(join(&pointer, "$schema"), Defect::Dialect));
         }
-        self.by_pointer.insert(pointer.to_owned(), index);
+        let Some(id) = draft.create_resource_ref(json).id().map(str::to_owned) else {
+            return self.enter(registry, json, pointer, (Arc::clone(base), draft));
+        };
+        let base = registry
+            .resolve_uri(&base.as_ref().borrow(), &id)
+            .map_err(|error| invalid(&join(&pointer, draft.id_keyword()), &error))?;
+        self.resources.entry(base.to_string()).or_default().push(json);
+        self.enter(registry, json, pointer, (base, draft))
+    }
+
+    fn enter(
+        &mut self,
+        registry: &Registry<'_>,
+        json: &'a Value,
+        pointer: String,
+        (base, draft): (Arc<Uri<String>>, Draft),
+    ) -> Result<usize, SchemaError> {
+        let index = self.subschemas.len();
+        let known = *self.by_address.entry((json, base.to_string())).or_insert(index);
+        if known != index {
+            return Ok(known);
+        }
+        self.pointer_bytes += pointer.len() + base.as_str().len();
+        if index >= MAX_SUBSCHEMAS_V2 {
+            return Err(SchemaError::too_many(pointer, "subschemas", MAX_SUBSCHEMAS_V2));
+        }
+        if index >= MAX_SUBSCHEMAS && self.pointer_bytes > MAX_POINTER_BYTES {
+            return Err(SchemaError::too_many(
+                "",
+                "bytes in the paths of all subschemas",
+                MAX_POINTER_BYTES,
+            ));
+        }
+        let rules = json.as_object().map(|members| confman::read_rules(members, &pointer));
         self.subschemas.push(Subschema {
-            pointer: pointer.to_owned(),
-            members,
+            rules: rules.transpose()?.unwrap_or_default(),
+            pointer,
+            json,
             edges: Vec::new(),
-            rules: KeyRules::default(),
+            unresolved: None,
+            draft,
+            base,
         });
-        if let Some(members) = members {
-            self.subschemas[index].rules = confman::read_rules(members, pointer)?;
-            for (keyword, value) in members {
-                self.read_keyword(index, keyword, value)?;
-            }
+        for (keyword, value) in json.as_object().into_iter().flatten() {
+            self.read_keyword(registry, index, keyword, value)?;
         }
         Ok(index)
     }
 
-    fn read_keyword(&mut self, index: usize, keyword: &str, value: &'a Value) -> Result<(), SchemaError> {
-        let pointer = join(&self.subschemas[index].pointer, keyword);
-        let fail = |defect| Err(SchemaError::new(&pointer, defect));
-        if let Some(instead) = vocabulary::replacement(keyword) {
-            let keyword = keyword.to_owned();
-            return fail(Defect::Unsupported { keyword, instead });
-        }
-        match keyword {
-            "$schema" => {
-                let known = value
-                    .as_str()
-                    .is_some_and(|uri| uri.strip_suffix('#').unwrap_or(uri) == DIALECT);
-                return if index == 0 && known {
-                    Ok(())
-                } else {
-                    fail(Defect::Dialect)
-                };
-            }
-            "$id" if index > 0 => {
-                let (keyword, instead) = (
-                    keyword.to_owned(),
-                    "a schema is one document; give it $id only at the top",
-                );
-                return fail(Defect::Unsupported { keyword, instead });
-            }
-            "$ref" | "$dynamicRef" => {
-                let Some(reference) = value.as_str() else {
-                    return fail(shape(keyword, "a text"));
-                };
-                self.references.push((
-                    index,
-                    if keyword == "$ref" { "$ref" } else { "$dynamicRef" },
-                    reference.to_owned(),
-                ));
-                return Ok(());
-            }
-            "$anchor" | "$dynamicAnchor" => {
-                let Some(name) = value.as_str() else {
-                    return fail(shape(keyword, "a text"));
-                };
-                if self
-                    .anchors
-                    .insert(name.to_owned(), index)
-                    .is_some_and(|other| other != index)
-                {
-                    return fail(Defect::Invalid(format!(
-                        "the anchor {:?} exists twice",
-                        shortened(name)
-                    )));
-                }
-                return Ok(());
-            }
-            "pattern" => return self.count_pattern(value.as_str().unwrap_or_default(), &pointer),
-            "format" => return check_format(value, &pointer),
-            "type" => return check_type(value, &pointer),
-            _ => {}
-        }
-        match vocabulary::applicator(keyword) {
-            Some(applicator) => self.read_applicator(index, keyword, &applicator, value),
-            None if vocabulary::is_known(keyword) || confman::is_ours(keyword) => Ok(()),
-            None => check_unknown(value, &pointer),
-        }
-    }
-
-    fn read_applicator(
+    fn read_keyword(
         &mut self,
+        registry: &Registry<'_>,
         index: usize,
-        keyword: &str,
-        applicator: &Applicator,
+        keyword: &'a str,
         value: &'a Value,
     ) -> Result<(), SchemaError> {
-        let pointer = join(&self.subschemas[index].pointer, keyword);
-        let wrong = |wanted| SchemaError::new(&pointer, shape(keyword, wanted));
-        match applicator {
-            Applicator::One(applies) => {
-                let target = self.enter(value, &pointer)?;
-                self.subschemas[index].edges.push((applies.clone(), target));
+        let parent = &self.subschemas[index];
+        let pointer = join(&parent.pointer, keyword);
+        if let ("$ref" | "$dynamicRef" | "$recursiveRef", Some(reference)) = (keyword, value.as_str()) {
+            self.references.push((index, keyword, reference));
+            return Ok(());
+        }
+        let Some((applicator, since)) = vocabulary::applicator(keyword, value.is_array()) else {
+            if !vocabulary::DATA.contains(&keyword) && !confman::is_ours(keyword) {
+                self.skip(pointer, value);
             }
-            Applicator::List(applies) => {
-                let items = value.as_array().ok_or_else(|| wrong("an array of schemas"))?;
-                for (position, item) in items.iter().enumerate() {
-                    let target = self.enter(item, &format!("{pointer}/{position}"))?;
-                    self.subschemas[index].edges.push((applies(position), target));
-                }
-            }
-            Applicator::Map(applies) => {
-                let members = value.as_object().ok_or_else(|| wrong("an object of schemas"))?;
-                for (name, schema) in members {
-                    if keyword == "patternProperties" {
-                        self.count_pattern(name, &join(&pointer, name))?;
-                    }
-                    let target = self.enter(schema, &join(&pointer, name))?;
-                    if let Some(applies) = applies(name) {
-                        self.subschemas[index].edges.push((applies, target));
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn count_pattern(&mut self, pattern: &str, pointer: &str) -> Result<(), SchemaError> {
-        self.patterns += 1;
-        if self.patterns > MAX_PATTERNS {
-            let (what, limit) = ("regular expressions", MAX_PATTERNS);
-            Err(SchemaError::new(pointer, Defect::TooMany { what, limit }))?;
-        }
-        if pattern.len() > MAX_PATTERN_BYTES {
-            let why = format!("it has {} bytes", pattern.len());
-            let pattern = shortened(pattern);
-            Err(SchemaError::new(pointer, Defect::Pattern { pattern, why }))?;
-        }
-        Ok(())
-    }
-
-    fn resolve_references(&mut self) -> Result<(), SchemaError> {
-        for (index, keyword, reference) in std::mem::take(&mut self.references) {
-            let target = self.resolve(&reference).map_err(|why| {
-                let pointer = join(&self.subschemas[index].pointer, keyword);
-                let reference = shortened(&reference);
-                SchemaError::new(pointer, Defect::Reference { reference, why })
-            })?;
-            self.subschemas[index].edges.push((Applies::Always, target));
-        }
-        Ok(())
-    }
-
-    fn resolve(&self, reference: &str) -> Result<usize, &'static str> {
-        let fragment = reference
-            .strip_prefix('#')
-            .ok_or("leads out of the document: only \"#\", \"#/…\" and \"#anchor\" are followed, nothing is fetched")?;
-        let fragment = percent_decoded(fragment).ok_or("is not a valid reference")?;
-        let found = if fragment.is_empty() || fragment.starts_with('/') {
-            self.by_pointer.get(&fragment)
-        } else {
-            self.anchors.get(&fragment)
+            return Ok(());
         };
-        found.copied().ok_or("leads to no schema in this document")
+        let (base, draft) = (Arc::clone(&parent.base), parent.draft);
+        let is_ignored = draft < since || parent.is_bare_reference();
+        let children: Box<dyn Iterator<Item = _>> = match (applicator, value) {
+            (Applicator::One(applies), _) => Box::new([(pointer, value, Some(applies))].into_iter()),
+            (Applicator::List(applies), Value::Array(items)) => {
+                let items = items.iter().enumerate();
+                Box::new(items.map(move |(at, item)| (format!("{pointer}/{at}"), item, Some(applies(at)))))
+            }
+            (Applicator::Map(applies), Value::Object(members)) => Box::new(
+                members
+                    .iter()
+                    .map(move |(name, member)| (join(&pointer, name), member, applies(name))),
+            ),
+            // The meta-schema refuses this, if the draft has the keyword.
+            (Applicator::List(_) | Applicator::Map(_), _) => {
+                self.skip(pointer, value);
+                return Ok(());
+            }
+        };
+        for (pointer, child, applies) in children {
+            if !is_schema(child) {
+                self.skip(pointer, child);
+                continue;
+            }
+            let target = self.enter_nested(registry, child, pointer, (&base, draft))?;
+            self.subschemas[index].edges.extend(applies.map(|applies| Edge {
+                applies,
+                target,
+                is_ignored,
+            }));
+        }
+        Ok(())
+    }
+
+    fn skip(&mut self, pointer: String, value: &'a Value) {
+        if find_ours(value, &BTreeSet::new()).is_some() {
+            self.skipped.push((pointer, value));
+        }
+    }
+
+    fn resolve_references(&mut self, registry: &'a Registry<'a>) -> Result<(), SchemaError> {
+        let mut targets = Vec::new();
+        // Following a reference may find more of them.
+        while let Some(&(index, keyword, reference)) = self.references.get(targets.len()) {
+            let target = self.resolve(registry, index, reference)?;
+            if let Err(why) = target {
+                let subschema = &mut self.subschemas[index];
+                let reference = shortened(reference);
+                let error = SchemaError::new(join(&subschema.pointer, keyword), Defect::Reference { reference, why });
+                subschema.unresolved = (!is_ignored(subschema, keyword))
+                    .then_some(error)
+                    .or(subschema.unresolved.take());
+            }
+            targets.push(target.ok());
+        }
+        let mut anchors = BTreeMap::<&str, Vec<usize>>::new();
+        for (index, subschema) in self.subschemas.iter().enumerate() {
+            for name in dynamic_anchors(subschema.json) {
+                anchors.entry(name).or_default().push(index);
+            }
+        }
+        let mut count = 0;
+        for (&(index, keyword, reference), target) in self.references.iter().zip(targets) {
+            let Some(target) = target else { continue };
+            let name = fragment(reference);
+            let is_dynamic = (keyword == "$recursiveRef") == name.is_empty()
+                && dynamic_anchors(self.subschemas[target].json).any(|anchor| anchor == name);
+            // Which of several dynamic anchors is meant depends on the path by which the validator gets here.
+            let candidates = anchors.get(name.as_str()).filter(|all| is_dynamic && all.len() > 1);
+            let (applies, candidates) = candidates.map_or((Applies::Always, std::slice::from_ref(&target)), |all| {
+                (Applies::Sometimes, all)
+            });
+            count += candidates.len();
+            if count > MAX_SUBSCHEMAS_V2 {
+                return Err(SchemaError::too_many("", "targets of references", MAX_SUBSCHEMAS_V2));
+            }
+            let is_ignored = is_ignored(&self.subschemas[index], keyword);
+            self.subschemas[index]
+                .edges
+                .extend(candidates.iter().map(|&target| Edge {
+                    applies,
+                    target,
+                    is_ignored,
+                }));
+        }
+        Ok(())
+    }
+
+    /// The subschema that `reference` means in the one at `index`, or why there is none.
+    fn resolve(
+        &mut self,
+        registry: &'a Registry<'a>,
+        index: usize,
+        reference: &str,
+    ) -> Result<Result<usize, &'static str>, SchemaError> {
+        const NOWHERE: &str = "leads to no schema";
+        const OUTSIDE: &str = "leads out of the document, and nothing is fetched: store that schema and refer to it as \
+             confman:/PATH?revision=N";
+        if reference.is_empty() {
+            return Ok(Err("is empty; \"#\" is the whole schema"));
+        }
+        let resolver = registry.resolver(self.subschemas[index].base.as_ref().clone());
+        let uri = reference.split_once('#').map_or(reference, |(uri, _)| uri);
+        let document = resolver.lookup(if uri.is_empty() { "#" } else { uri });
+        let Some(document) = document.ok().filter(|document| is_schema(document.contents())) else {
+            return Ok(Err(if reference.starts_with('#') { NOWHERE } else { OUTSIDE }));
+        };
+        let (json, within, draft) = document.into_inner();
+        let base = within.base_uri();
+        let claims = self.resources.get(base.as_str()).into_iter().flatten();
+        if claims.copied().any(|other| !std::ptr::eq(other, json) && other != json) {
+            return Ok(Err("is ambiguous: two schemas have that $id"));
+        }
+        let document = self.enter(registry, json, format!("{uri}#"), (base, draft))?;
+        let Some(target) = resolver
+            .lookup(reference)
+            .ok()
+            .filter(|target| is_schema(target.contents()))
+        else {
+            return Ok(Err(NOWHERE));
+        };
+        let (json, within, draft) = target.into_inner();
+        let pointer = format!("{}{}", self.subschemas[document].pointer, fragment(reference));
+        self.enter(registry, json, pointer, (within.base_uri(), draft)).map(Ok)
+    }
+
+    /// JSON Schema ignores unknown keywords; one of ours below such a keyword would be ignored with it.
+    fn check_skipped(&self) -> Result<(), SchemaError> {
+        let entered = self.by_address.keys().map(|(address, _)| *address).collect();
+        for (pointer, value) in &self.skipped {
+            if let Some((rest, keyword)) = find_ours(value, &entered) {
+                let why = "stands below a keyword that JSON Schema does not know, so it would be ignored";
+                let keyword = shortened(keyword);
+                return Err(SchemaError::new(
+                    format!("{pointer}{rest}"),
+                    Defect::Misplaced { keyword, why },
+                ));
+            }
+        }
+        Ok(())
     }
 }
 
-fn shape(keyword: &str, wanted: &'static str) -> Defect {
+fn is_schema(json: &Value) -> bool {
+    json.is_object() || json.is_boolean()
+}
+
+/// True if the draft of `subschema` does not have the reference `keyword`.
+fn is_ignored(subschema: &Subschema<'_>, keyword: &str) -> bool {
+    match keyword {
+        "$dynamicRef" => subschema.draft != Draft::Draft202012,
+        "$recursiveRef" => subschema.draft != Draft::Draft201909,
+        _ => false,
+    }
+}
+
+/// The name of a `$dynamicAnchor`, and the empty one for `$recursiveAnchor`.
+fn dynamic_anchors(json: &Value) -> impl Iterator<Item = &str> {
+    let recursive = (json.get("$recursiveAnchor") == Some(&Value::Bool(true))).then_some("");
+    recursive
+        .into_iter()
+        .chain(json.get("$dynamicAnchor").and_then(Value::as_str))
+}
+
+/// The first keyword of ours in `value` that is not in one of the `entered` subschemas, with the pointer of its object.
+fn find_ours<'v>(value: &'v Value, entered: &BTreeSet<*const Value>) -> Option<(String, &'v str)> {
+    if entered.contains(&std::ptr::from_ref(value)) {
+        return None;
+    }
+    let below = |token: &str, child| find_ours(child, entered).map(|(rest, name)| (join("", token) + &rest, name));
+    let in_object = |members: &'v Map<String, Value>| {
+        let own = confman::find(members, |_| true).map(|name| (String::new(), name));
+        own.or_else(|| members.iter().find_map(|(name, member)| below(name, member)))
+    };
+    let mut items = value.as_array().into_iter().flatten().enumerate();
+    let in_items = items.find_map(|(at, item)| below(&at.to_string(), item));
+    in_items.or_else(|| value.as_object().and_then(in_object))
+}
+
+pub(super) fn shape(keyword: &str, wanted: &'static str) -> Defect {
     let keyword = keyword.to_owned();
     Defect::Shape { keyword, wanted }
 }
 
-fn percent_decoded(text: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.bytes();
-    while let Some(byte) = rest.next() {
-        if byte == b'%' {
-            let digits = [rest.next()?, rest.next()?];
-            let digits = std::str::from_utf8(&digits).ok()?;
-            bytes.push(u8::from_str_radix(digits, 16).ok()?);
-        } else {
-            bytes.push(byte);
-        }
-    }
-    String::from_utf8(bytes).ok()
-}
-
-fn check_depth(value: &Value, pointer: String, depth: usize) -> Result<(), SchemaError> {
-    if depth > MAX_SCHEMA_DEPTH {
-        return Err(SchemaError::new(pointer, Defect::TooDeep));
-    }
-    match value {
-        Value::Array(items) => items
-            .iter()
-            .enumerate()
-            .try_for_each(|(position, item)| check_depth(item, format!("{pointer}/{position}"), depth + 1)),
-        Value::Object(members) => members
-            .iter()
-            .try_for_each(|(name, member)| check_depth(member, join(&pointer, name), depth + 1)),
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => Ok(()),
-    }
-}
-
-fn check_format(value: &Value, pointer: &str) -> Result<(), SchemaError> {
-    let name = value.as_str().unwrap_or_default();
-    if vocabulary::FORMATS.contains(&name) {
-        return Ok(());
-    }
-    let message = format!(
-        "the format {:?} is not known; known are {}",
-        shortened(name),
-        vocabulary::FORMATS.join(", ")
-    );
-    Err(SchemaError::new(pointer, Defect::Invalid(message)))
-}
-
-/// The validator would only say that no alternative of the meta-schema fits.
-fn check_type(value: &Value, pointer: &str) -> Result<(), SchemaError> {
-    let is_known = |name: &Value| name.as_str().is_some_and(|name| vocabulary::TYPES.contains(&name));
-    if is_known(value) || value.as_array().is_some_and(|names| names.iter().all(is_known)) {
-        return Ok(());
-    }
-    let wanted = "array, boolean, integer, null, number, object, string, or a list of these";
-    Err(SchemaError::new(pointer, shape("type", wanted)))
-}
-
-/// JSON Schema ignores unknown keywords; one of ours below such a keyword would be ignored with it.
-fn check_unknown(value: &Value, pointer: &str) -> Result<(), SchemaError> {
-    let children: Vec<(String, &Value)> = match value {
-        Value::Object(members) => {
-            if let Some(ours) = members.keys().find(|name| confman::is_ours(name)) {
-                let why = "stands below a keyword that JSON Schema does not know, so it would be ignored";
-                let keyword = shortened(ours);
-                Err(SchemaError::new(pointer, Defect::Misplaced { keyword, why }))?;
-            }
-            members
-                .iter()
-                .map(|(name, member)| (join(pointer, name), member))
-                .collect()
-        }
-        Value::Array(items) => items
-            .iter()
-            .enumerate()
-            .map(|(at, item)| (format!("{pointer}/{at}"), item))
-            .collect(),
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => return Ok(()),
-    };
-    children
-        .iter()
-        .try_for_each(|(pointer, child)| check_unknown(child, pointer))
+fn invalid(pointer: &str, error: &jsonschema::ReferencingError) -> SchemaError {
+    SchemaError::new(pointer, Defect::Invalid(shortened(&error.to_string())))
 }

@@ -1,9 +1,12 @@
 //! Tests of the schema engine: which schemas are refused, and what the accepted ones say.
 
+mod drafts;
 mod hostile;
 mod judging;
 mod keywords;
 mod properties;
+mod public;
+mod released;
 mod rules;
 mod sharing;
 

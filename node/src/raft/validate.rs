@@ -3,16 +3,15 @@
 
 mod in_force;
 mod namespaces;
+mod schemas;
 mod spec;
 mod warnings;
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
-use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
-use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding};
+use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::Rejection;
 use confman_core::principal::Actor;
 use confman_core::proposal::Command;
@@ -20,12 +19,13 @@ use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
-use confman_schema::{CompiledSchema, Held, Holding, NamespaceObject, SchemaCache, SchemaError};
+use confman_schema::{Held, Holding, NamespaceObject, SchemaCache};
 use confman_store::{LiveRange, ReadError, Room, SnapshotView, StateReader};
 use parking_lot::RwLock;
 
 use self::in_force::Known;
 pub use self::namespaces::Broken;
+pub use self::schemas::{compile_with_references, own_text};
 use self::spec::refuse_plain;
 pub use self::warnings::{MayRead, layout};
 use crate::secrets::{Place, SecretError, Secrets};
@@ -107,20 +107,6 @@ impl Judge {
         &self.secrets
     }
 
-    /// The schema in `text`, compiled once.
-    pub fn compile(&self, text: &str) -> Result<Arc<CompiledSchema>, Rejection> {
-        accepted(self.schemas.get(Digest::of(text.as_bytes()), text))
-    }
-
-    /// As [`Self::compile`], without the time for it in a hurry.
-    fn compiled(&self, text: &str) -> Result<Arc<CompiledSchema>, JudgeError> {
-        if !self.is_hurried {
-            return Ok(self.compile(text)?);
-        }
-        let ready = self.schemas.ready(Digest::of(text.as_bytes()));
-        Ok(accepted(ready.ok_or(JudgeError::TakesLong)?)?)
-    }
-
     /// Refuses what came with a later version than the cluster has: some member may not understand it.
     pub fn check_understood(&self, command: &Command) -> Result<(), Rejection> {
         let needed = command.needed_version();
@@ -180,9 +166,9 @@ impl Judge {
                 }
             }
             Command::ApproveRequest(review) | Command::PublishApproved(review) => self.judge_review(view, review)?,
-            Command::DeclareNamespace(declare) => self.check_schema(&declare.settings.governance)?,
-            Command::PutNamespace(put) => self.check_schema(&put.settings.governance)?,
-            Command::PutSchema(put) => drop(self.compiled(&put.text)?),
+            Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
+                self.check_schema(view, command)?;
+            }
             Command::InitialiseCluster(_)
             | Command::RegisterStampKey(_)
             | Command::RetireStampKey(_)
@@ -204,14 +190,6 @@ impl Judge {
             | Command::NoteRotation(_) => {}
             #[cfg(feature = "next-version")]
             Command::NextPutEntry(_) => {}
-        }
-        Ok(())
-    }
-
-    fn check_schema(&self, governance: &Governance) -> Result<(), JudgeError> {
-        match &governance.schema {
-            Some(SchemaBinding::Inline(text)) => drop(self.compiled(text)?),
-            Some(SchemaBinding::Stored(_)) | None => {}
         }
         Ok(())
     }
@@ -291,7 +269,7 @@ impl Judge {
         let mut compiled = Vec::with_capacity(namespaces.len());
         for namespace in namespaces {
             let text = own_text(view, namespace)?;
-            compiled.extend(text.map(|text| self.compiled(&text)).transpose()?);
+            compiled.extend(text.map(|text| self.compiled(view, &text)).transpose()?);
         }
         Ok(Holding::new(compiled))
     }
@@ -386,25 +364,6 @@ impl Judge {
     }
 }
 
-fn accepted<T>(compiled: Result<T, SchemaError>) -> Result<T, Rejection> {
-    compiled.map_err(|error| Rejection::InvalidField {
-        field: "schema".to_owned(),
-        detail: error.to_string(),
-    })
-}
-
 fn change<'a>(namespace: &'a NamespacePath, key: &'a ConfigKey, value: Option<&'a ConfigValue>) -> Change<'a> {
     Change { namespace, key, value }
-}
-
-/// The text of the schema that `namespace` itself binds; none if it binds none.
-pub fn own_text<'n>(
-    view: &SnapshotView<'_>,
-    namespace: &'n ConfigNamespace,
-) -> Result<Option<Cow<'n, str>>, ReadError> {
-    match &namespace.settings.governance.schema {
-        None => Ok(None),
-        Some(SchemaBinding::Inline(text)) => Ok(Some(Cow::Borrowed(text))),
-        Some(SchemaBinding::Stored(reference)) => Ok(view.schema(reference)?.map(|stored| Cow::Owned(stored.text))),
-    }
 }

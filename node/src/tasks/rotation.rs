@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman_core::causes::with_causes;
-use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{each, schema_lineage};
@@ -21,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::auth::access::lineage;
 use crate::raft::propose::Proposer;
-use crate::raft::validate::own_text;
+use crate::raft::validate::{compile_with_references, own_text};
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
@@ -174,7 +173,11 @@ impl Rotation {
             let Some(text) = self.inner.state.read(|view| own_text(view, namespace))? else {
                 continue;
             };
-            match self.inner.schemas.get(Digest::of(text.as_bytes()), &text) {
+            match self
+                .inner
+                .state
+                .read(|view| compile_with_references(&self.inner.schemas, view, &text))?
+            {
                 Ok(schema) => schemas.push(schema),
                 Err(error) => tracing::warn!(namespace = %namespace.path, %error, "a schema cannot be used"),
             }

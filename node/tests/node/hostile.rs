@@ -203,8 +203,8 @@ fn schemas(table: &mut Table) {
         ),
         ("a dynamic loop", json!({"$dynamicAnchor": "a", "$dynamicRef": "#a"})),
         (
-            "a name for somebody else",
-            json!({"$id": "https://example.com/x", "$defs": {"a": {"$id": "https://example.com/x"}}}),
+            "one name for two schemas",
+            json!({"$ref": "x", "$defs": {"a": {"$id": "x"}, "b": {"$id": "x", "type": "null"}}}),
         ),
         ("a pattern that looks around", json!({"pattern": "(?=a)b"})),
         ("a pattern that refers back", json!({"pattern": "(a+)\\1"})),
@@ -214,7 +214,7 @@ fn schemas(table: &mut Table) {
         ("a keyword nobody knows", json!({"x-confman-secrets": true})),
         (
             "another dialect",
-            json!({"$schema": "http://json-schema.org/draft-04/schema#"}),
+            json!({"$schema": "http://json-schema.org/draft-03/schema#"}),
         ),
     ] {
         table.schema(what, &schema);

@@ -40,6 +40,7 @@ mod renewal;
 mod room;
 mod routes;
 mod s3;
+mod schemas;
 mod secrets;
 mod spans;
 mod status;

@@ -151,6 +151,28 @@ async fn the_log_of_a_released_volume_replays_to_the_same_state() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn at_cluster_version_one_only_schemas_that_the_release_compiles_are_stored() {
+    let recording = Recording::unpack();
+    let cluster = recording.open("stopped").await;
+    call(&cluster, Method::GET, "/config?consistency=linearizable", None).await;
+    let bob = People::of(recording.0.path()).expect("the key").token("bob");
+    let bob = cluster.api(0).with_token(&bob);
+    let draft_7 = json!({"$schema": "http://json-schema.org/draft-07/schema#"});
+    let inline = json!({"schema": {"inline": draft_7.to_string()}});
+    for refused in [
+        bob.put("/schemas/open", &draft_7).await,
+        bob.put("/namespaces/open:schema", &inline).await,
+        bob.put("/namespaces/open:schema?dryRun=true", &inline).await,
+    ] {
+        refused.assert_status(409);
+        assert!(refused.text.contains("needs cluster version 2"), "{}", refused.text);
+    }
+    bob.put("/schemas/open", json!({"type": "object"}))
+        .await
+        .assert_status(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_released_backup_is_restored() {
     let recording = Recording::unpack();
     let mut cluster = new_cluster();

@@ -12,7 +12,10 @@ use serde_json::value::RawValue;
 
 use crate::world::World;
 
-const NUMBERS: &str = r#"{"additionalProperties": {"type": "number"}}"#;
+const NUMBERS: &str = concat!(
+    "\u{feff}",
+    r#"{"$schema": "http://json-schema.org/draft-07/schema#", "additionalProperties": {"type": "number"}}"#
+);
 const ANYTHING: &str = "{}";
 
 fn digest(text: &str) -> String {

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use confman_core::schema::{MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS, Violation};
+use confman_core::schema::{MAX_SCHEMA_BYTES_V2, Violation};
 use serde_json::{Map, Value, json};
 
 use super::{Holding, compiled, holding, key, object, places, refusal};
@@ -38,39 +38,34 @@ const REFUSED: &str = r##"
 { | top | not valid JSON
 [] | top | must be an object, true or false
 {"type":"object","type":"string"} | top | "type" appears twice
-{"maximum":18446744073709551617} | top | cannot be carried exactly
-{"$schema":"http://json-schema.org/draft-07/schema#"} | /$schema | 2020-12
-{"properties":{"a":{"$schema":"https://json-schema.org/draft/2020-12/schema"}}} | /properties/a/$schema | at the top
-{"properties":{"a":{"$id":"https://example.com/a"}}} | /properties/a/$id | only at the top
 {"$ref":"https://example.com/a.json"} | /$ref | leads out of the document
 {"$ref":"file:///etc/passwd"} | /$ref | nothing is fetched
 {"$ref":"other.json#/a"} | /$ref | leads out of the document
-{"$id":"https://example.com/a","$ref":"https://example.com/a"} | /$ref | leads out of the document
-{"$ref":""} | /$ref | leads out of the document
+{"$id":"https://example.com/a","$ref":"https://example.com/a"} | top | again and again
+{"$ref":"a","$defs":{"x":{"$id":"a"},"y":{"$id":"a","type":"null"}}} | /$ref | ambiguous
+{"$schema":"http://json-schema.org/draft-03/schema#"} | /$schema | draft 4, 6, 7
+{"$schema":"https://json-schema.org/draft/2019-09/schema","anyOf":[{"$recursiveRef":"#"}]} | top | again and again
+{"maximum":1e400} | top | 1e400
+{"title":"t","$ref":"#/title"} | /$ref | leads to no schema
+{"$ref":""} | /$ref | is empty
 {"$dynamicRef":"http://169.254.169.254/#x"} | /$dynamicRef | leads out of the document
 {"$ref":"#/$defs/none"} | /$ref | leads to no schema
 {"$ref":"#none"} | /$ref | leads to no schema
-{"$ref":"#/%zz"} | /$ref | not a valid reference
-{"default":{},"$ref":"#/default"} | /$ref | leads to no schema
+{"$ref":"#/%zz"} | /$ref | leads to no schema
 {"$ref":"#"} | top | again and again
 {"$defs":{"a":{"$ref":"#/$defs/b"},"b":{"allOf":[{"$ref":"#/$defs/a"}]}}} | /$defs/a | again and again
 {"$dynamicAnchor":"top","not":{"$dynamicRef":"#top"}} | top | again and again
-{"$defs":{"a":{"$anchor":"x"},"b":{"$anchor":"x"}}} | /$defs/b/$anchor | exists twice
-{"dependencies":{"a":["b"]}} | /dependencies | dependentRequired
-{"$recursiveRef":"/a"} | /$recursiveRef | $dynamicRef
-{"$vocabulary":{"https://example.com/v":true}} | /$vocabulary | meta-schemas
 {"properties":{"a":{"pattern":"(?=a)b"}}} | /properties/a/pattern | no look-around
 {"properties":{"a":{"pattern":"(a)\\1"}}} | /properties/a/pattern | no back-references
 {"properties":{"a":{"pattern":"("}}} | /properties/a/pattern | is refused
-{"properties":{"a":{"pattern":"(\\pL{100}){100}"}}} | /properties/a/pattern | too large when compiled
+{"properties":{"a":{"pattern":"(\\pL{100}){1000}"}}} | /properties/a/pattern | too large when compiled
 {"patternProperties":{"(?!a)":true}} | /patternProperties/(?!a) | no look-around
-{"properties":{"a":{"format":"ip"}}} | /properties/a/format | known are date
 {"properties":{"a":{"type":"text"}}} | /properties/a/type | type must be array, boolean, integer
 {"properties":{"a":{"type":["string","int"]}}} | /properties/a/type | type must be array, boolean, integer
 {"properties":{"a":{"minLength":-1}}} | /properties/a/minLength | minimum of 0
-{"properties":[]} | /properties | an object of schemas
-{"allOf":{}} | /allOf | an array of schemas
-{"items":[true]} | /items | must be an object, true or false
+{"properties":[]} | /properties | "object"
+{"allOf":{}} | /allOf | "array"
+{"items":[true]} | /items | name that in $schema
 "##;
 
 #[test]
@@ -86,30 +81,35 @@ fn every_hostile_schema_is_refused_at_its_place_with_a_reason() {
 
 #[test]
 fn what_is_too_large_too_deep_or_too_many_is_refused_with_the_limit() {
-    let patterns: Map<String, Value> = (0..201).map(|at| (format!("^k{at:03}$"), json!(true))).collect();
+    let patterns: Map<String, Value> = (0..501).map(|at| (format!("^k{at:03}$"), json!(true))).collect();
     let deepest = "/not".repeat(33);
     let cases = [
         (
-            json!({ "title": "x".repeat(MAX_SCHEMA_BYTES) }),
+            json!({ "title": "x".repeat(MAX_SCHEMA_BYTES_V2) }),
             "",
-            "the limit is 262144",
+            "the limit is 1048576",
         ),
         (nested(33), &deepest, "deeper than 32 levels"),
         (nested(65), "", "deeper than 32 levels"),
         (
-            json!({ "anyOf": vec![true; MAX_SUBSCHEMAS] }),
-            "/anyOf/1999",
-            "more than 2000 subschemas",
+            json!({ "anyOf": vec![true; 50_000] }),
+            "/anyOf/49999",
+            "more than 50000 subschemas",
         ),
         (
             json!({ "patternProperties": patterns }),
-            "/patternProperties/^k200$",
-            "more than 200 regular expressions",
+            "",
+            "more than 500 different regular expressions",
         ),
         (
-            key_schema(&json!({ "pattern": "x".repeat(1025) })),
-            "/properties/a/pattern",
-            "1025 bytes",
+            key_schema(&json!({ "properties": { "x".repeat(10_000): { "anyOf": vec![true; 2000] } } })),
+            "",
+            "bytes in the paths",
+        ),
+        (
+            doubling(40, |reference| reference),
+            "/$defs/d8",
+            "more than 64 subschemas in a chain",
         ),
     ];
     for (schema, pointer, reason) in cases {
@@ -120,26 +120,57 @@ fn what_is_too_large_too_deep_or_too_many_is_refused_with_the_limit() {
 }
 
 #[test]
-fn a_schema_that_multiplies_itself_is_refused_before_it_is_compiled() {
-    let start = Instant::now();
-    let in_place = doubling(20, |reference| reference);
-    let through_items = doubling(20, |reference| json!({ "items": reference }));
-    let tree = json!({ "properties": { "a": { "$ref": "#/$defs/tree" } }, "$defs": { "tree": { "allOf": [
-        { "properties": { "x": { "$ref": "#/$defs/tree" } } },
-        { "patternProperties": { "^x$": { "$ref": "#/$defs/tree" } } },
-    ] } } });
-    let unevaluated = (0..12).fold(
-        json!({ "type": "object" }),
-        |inner, _| json!({ "allOf": [inner], "unevaluatedProperties": { "type": "string" } }),
-    );
-    for schema in [in_place, through_items, tree, key_schema(&unevaluated)] {
+fn a_schema_that_multiplies_itself_in_the_compiler_is_refused() {
+    let with = |keyword: &str, value: Value| {
+        let mut schema = doubling(28, |reference| reference);
+        schema["properties"]["a"][keyword] = value;
+        schema
+    };
+    let alternatives = with("anyOf", json!(vec![json!({ "$ref": "#/$defs/d0" }); 3]));
+    // Each sequence of resources is compiled on its own, and there are a billion.
+    let resource = |level: usize, side: &str| {
+        let next = |side: &str| json!({ "$ref": format!("{side}{}", level + 1) });
+        let mut resource =
+            json!({ "$id": format!("{side}{level}"), "anyOf": vec![true; 50], "unevaluatedItems": true });
+        if level < 30 {
+            resource["properties"] = json!({ "l": next("l"), "r": next("r") });
+        }
+        (format!("{side}{level}"), resource)
+    };
+    let resources: Map<_, _> = (0..=30)
+        .flat_map(|level| [resource(level, "l"), resource(level, "r")])
+        .collect();
+    let scopes = json!({ "$ref": "l0", "$defs": resources });
+    for schema in [with("unevaluatedProperties", json!(false)), alternatives, scopes] {
         let (_, why) = refusal(&schema.to_string());
-        assert!(
-            why.contains("references multiply") || why.contains("in a chain"),
-            "{why}: {schema}"
-        );
+        assert!(why.contains("references multiply"), "{why}: {schema}");
     }
-    assert!(start.elapsed() < Duration::from_secs(5), "took {:?}", start.elapsed());
+}
+
+#[test]
+fn a_validation_that_multiplies_itself_is_stopped() {
+    let ending_in = |last: Value, keyword: &str| {
+        let mut schema = doubling(18, |reference| reference);
+        schema["$defs"]["d18"] = last;
+        serde_json::from_str(&schema.to_string().replace("allOf", keyword)).expect("JSON")
+    };
+    let deep = (0..28).fold(json!("leaf"), |inner, _| json!([inner]));
+    for (schema, value) in [
+        // These two never look at the value.
+        (ending_in(json!(true), "allOf"), json!(1)),
+        (ending_in(json!(false), "anyOf"), json!(1)),
+        (doubling(28, |reference| json!({ "items": reference })), deep),
+    ] {
+        assert!(!holding([schema]).is_quick(&object(&json!({ "a": value }))));
+    }
+    let reading = holding([ending_in(json!({ "pattern": "a[ab]{900}c|^a" }), "allOf")]);
+    let violations = judge_new(&reading, &json!("a".repeat(1000)));
+    assert_eq!(places(&violations), [("", "too-large-for-schema")]);
+    assert_eq!(
+        judge_new(&holding([json!({ "required": ["a"] })]), &json!(1)),
+        [],
+        "the next run has its own budget"
+    );
 }
 
 #[test]
@@ -175,7 +206,7 @@ fn a_chain_of_a_thousand_definitions_compiles_and_judges_on_a_small_stack() -> R
 #[test]
 fn the_longest_chain_at_every_level_of_the_deepest_value_fits_a_small_stack() -> Result<(), Box<dyn std::error::Error>>
 {
-    let chain = (0..10).fold(
+    let chain = (0..12).fold(
         json!({ "properties": { "x": { "$ref": "#/$defs/chain" } } }),
         |inner, _| json!({ "allOf": [inner] }),
     );
@@ -210,19 +241,23 @@ fn a_large_expression_is_not_tried_on_a_long_text_and_not_in_a_hurry_on_a_short_
     assert_eq!(judge(100), (true, "pattern".to_owned()));
     assert_eq!(judge(1_000), (false, "pattern".to_owned()));
     let start = Instant::now();
-    assert_eq!(judge(100_000), (false, "too-large-for-schema".to_owned()));
+    assert_eq!(judge(200_000), (false, "too-large-for-schema".to_owned()));
     assert!(start.elapsed() < Duration::from_secs(1), "took {:?}", start.elapsed());
 }
 
 #[test]
-fn a_value_with_too_many_errors_gets_one_violation_that_says_so() {
-    let start = Instant::now();
-    let each = json!({ "allOf": vec![json!({ "type": "string" }); 100] });
-    let holding = holding([key_schema(&json!({ "items": each }))]);
-    let value = json!(vec![1; 100_000]);
-    let violations = judge_new(&holding, &value);
-    assert_eq!(places(&violations), [("", "too-large-for-schema")]);
-    assert!(start.elapsed() < Duration::from_secs(5), "took {:?}", start.elapsed());
+fn errors_that_would_take_too_much_memory_become_one_violation_that_says_so() {
+    let long = "x".repeat(100_000);
+    for (schema, value) in [
+        (json!({ "items": { "const": long } }), json!(vec![1; 2000])),
+        (
+            json!({ "additionalProperties": { "items": false } }),
+            json!({ &long: vec![1; 2000] }),
+        ),
+    ] {
+        let violations = judge_new(&holding([key_schema(&schema)]), &value);
+        assert_eq!(places(&violations), [("", "too-large-for-schema")]);
+    }
 }
 
 #[test]
@@ -230,19 +265,19 @@ fn alternatives_do_not_copy_a_large_value_once_for_each() {
     let alternatives = vec![json!({ "type": "object" }); 500];
     let holding = holding([key_schema(&json!({ "anyOf": alternatives }))]);
     let value = json!(vec!["x".repeat(1000); 1000]);
-    let violations = judge_new(&holding, &value);
-    assert_eq!(places(&violations), [("", "too-large-for-schema")]);
+    assert_eq!(places(&judge_new(&holding, &value)), [("/a", "anyOf")]);
 }
 
 #[test]
-fn a_large_enumeration_counts_as_work() {
-    let wide: Vec<_> = (0..30_000).map(|number| number.to_string()).collect();
-    let (at, why) =
-        refusal(&key_schema(&json!({ "enum": wide.clone(), "allOf": vec![json!({ "enum": [1] }); 10] })).to_string());
-    assert_eq!((at.as_str(), why.as_str()), ("", "accepted"));
-    let schema = json!({ "$defs": { "wide": { "enum": wide } }, "properties": { "a": { "allOf": vec![json!({ "$ref": "#/$defs/wide" }); 10] } } });
-    let (_, why) = refusal(&schema.to_string());
-    assert!(why.contains("references multiply"), "{why}");
+fn a_large_enumeration_and_long_names_count_as_work() {
+    let is_quick =
+        |schema: Value, value: Value| holding([key_schema(&schema)]).is_quick(&object(&json!({ "a": value })));
+    let wide = json!({ "items": { "enum": (0..1000).map(|number| json!([number])).collect::<Vec<_>>() } });
+    assert!(is_quick(wide.clone(), json!(vec![[0]; 1000])));
+    assert!(!is_quick(wide, json!(vec![[999]; 1000])));
+    let names = json!({ "patternProperties": { "a[ab]{900}c": true } });
+    assert!(is_quick(names.clone(), json!({ "ab": 1 })));
+    assert!(!is_quick(names, json!({ "ab".repeat(500): 1 })));
 }
 
 #[test]

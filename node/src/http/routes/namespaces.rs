@@ -8,9 +8,12 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::NamespaceSettings;
+use confman_core::namespace::{NamespaceSettings, SchemaReference};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
+use confman_core::schema_text::referenced;
+use confman_core::state::StateView as _;
+use confman_store::ReadError;
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
 
@@ -19,7 +22,7 @@ use super::schemas;
 use super::write::{self, Accepted, Incoming};
 use crate::auth::access::{Namespaces, lineage, may};
 use crate::http::App;
-use crate::http::extract::call::{Call, not_found};
+use crate::http::extract::call::{Call, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
 use crate::http::response::{negotiate, reply};
 
@@ -129,10 +132,23 @@ fn check_may_read_schema(
 ) -> Result<(), Problem> {
     let namespaces = app.reader.state().namespaces();
     let before = namespaces.get(path).map(|present| &present.settings.governance);
+    let actor = call.actor()?;
+    let may_read = |reference: &SchemaReference| may(&namespaces, actor, Action::ReadPublished, &reference.path);
+    if let Some(text) = settings.governance.newly_inlined(before) {
+        let found = app.reader.state().read(|view| {
+            referenced(text, |reference| {
+                let stored = view.schema(reference)?.filter(|_| may_read(reference));
+                Ok::<_, ReadError>(stored.map(|stored| stored.text))
+            })
+        });
+        found
+            .map_err(|error| storage_problem(&error))?
+            .map_err(Problem::from_rejection)?;
+    }
     let Some(reference) = settings.governance.newly_bound(before) else {
         return Ok(());
     };
-    if may(&namespaces, call.actor()?, Action::ReadPublished, &reference.path) {
+    if may_read(reference) {
         return Ok(());
     }
     Err(Problem::from_rejection(Rejection::SchemaNotFound {

@@ -8,16 +8,16 @@ use confman_core::access::Action;
 use confman_core::namespace::SchemaReference;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, PutSchema};
+use confman_core::schema_text::canonical_text;
 use confman_core::state::StateView as _;
-use confman_core::value::canonical_json_text;
 use http::{Response, StatusCode};
 
 use super::write;
 use crate::auth::access::{Namespaces, may};
+use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::call::{Call, bad_parameter, not_found, storage_problem};
 use crate::http::response::{negotiate, reply};
-use crate::http::{App, off_thread};
 
 const PREFIX: &str = "/api/v1/schemas";
 
@@ -59,10 +59,7 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     body::expect_json(call.headers())?;
     let text = std::str::from_utf8(&incoming.bytes)
         .map_err(|_| Problem::new(ProblemType::InvalidBody, "the body is not UTF-8").field("body"))?;
-    let text = canonical_json_text(text).map_err(|error| body::invalid_value(&error).field("schema"))?;
-    let (judge, copy) = (app.judge.clone(), text.clone());
-    let compiled = off_thread(move || judge.compile(&copy).map(drop)).await?;
-    compiled.map_err(Problem::from_rejection)?;
+    let text = canonical_text(text).map_err(|error| body::invalid_value(&error).field("schema"))?;
     let command = Command::PutSchema(PutSchema {
         actor: incoming.actor.clone(),
         path,

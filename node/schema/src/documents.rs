@@ -1,0 +1,103 @@
+//! A schema and the stored schemas that it refers to, as the registry in which references are resolved.
+
+use std::error::Error;
+
+use confman_core::schema::{MAX_SCHEMA_BYTES_V2, MAX_SCHEMA_DEPTH};
+use confman_core::schema_text::canonical_text;
+use confman_core::value::ValueError;
+use jsonschema::{Draft, ReferencingError, Registry, Retrieve, Uri};
+use serde_json::Value;
+
+use super::error::{Defect, SchemaError, shortened};
+use super::pointer::join;
+
+/// Base URI of the schema that is compiled.
+pub(super) const ROOT_URI: &str = "json-schema:///";
+
+/// One schema file.
+#[derive(Clone)]
+pub(super) struct Document {
+    pub(super) uri: String,
+    pub(super) json: Value,
+}
+
+impl Document {
+    /// Parses `text`; also returns its canonical form.
+    pub(super) fn parse(uri: String, text: &str) -> Result<(Self, String), SchemaError> {
+        let refused = |defect| SchemaError::new("", defect);
+        if text.len() > MAX_SCHEMA_BYTES_V2 {
+            return Err(refused(Defect::TooLarge { actual: text.len() }));
+        }
+        let canonical = canonical_text(text).map_err(|error| {
+            let is_too_deep = matches!(error, ValueError::TooDeep { .. });
+            refused(if is_too_deep {
+                Defect::TooDeep
+            } else {
+                Defect::Json(error)
+            })
+        })?;
+        let json = serde_json::from_str(&canonical)
+            .map_err(|error| refused(Defect::Json(ValueError::Malformed(error.to_string()))))?;
+        match too_deep(&json, 0) {
+            Some(pointer) => Err(SchemaError::new(pointer, Defect::TooDeep)),
+            None => Ok((Self { uri, json }, canonical)),
+        }
+    }
+
+    /// What `$schema` says; 2020-12 without it.
+    pub(super) fn draft(&self) -> Draft {
+        Draft::Draft202012.detect(&self.json)
+    }
+
+    /// The document without its top-level `$id`.
+    pub(super) fn anonymous(&self) -> Self {
+        let mut document = self.clone();
+        if let Value::Object(members) = &mut document.json {
+            members.remove(self.draft().id_keyword());
+        }
+        document
+    }
+}
+
+/// The pointer of the first part of `value` that is nested too deeply.
+fn too_deep(value: &Value, depth: usize) -> Option<String> {
+    if depth > MAX_SCHEMA_DEPTH {
+        return Some(String::new());
+    }
+    let items = value.as_array().into_iter().flatten().enumerate();
+    let mut in_items = items.filter_map(|(at, item)| too_deep(item, depth + 1).map(|rest| format!("/{at}{rest}")));
+    let members = value.as_object().into_iter().flatten();
+    let mut in_members =
+        members.filter_map(|(name, member)| too_deep(member, depth + 1).map(|rest| join("", name) + &rest));
+    in_items.next().or_else(|| in_members.next())
+}
+
+/// Fetches nothing. Every other document is `null`, which is no schema, so that a reference to it fails only where it is used.
+pub(super) struct Offline;
+
+impl Retrieve for Offline {
+    fn retrieve(&self, _: &Uri<String>) -> Result<Value, Box<dyn Error + Send + Sync>> {
+        Ok(Value::Null)
+    }
+}
+
+/// The registry of `documents`, and of the meta-schemas that they refer to.
+pub(super) fn registry(documents: &[Document]) -> Result<Registry<'_>, SchemaError> {
+    let resources = documents
+        .iter()
+        .map(|document| (&document.uri, document.draft().create_resource_ref(&document.json)));
+    referencing::SPECIFICATIONS
+        .extend(resources)
+        .and_then(|builder| {
+            builder
+                .retriever(Offline)
+                .retrieve_known_draft_meta_schemas(false)
+                .prepare()
+        })
+        .map_err(|error| {
+            if matches!(error, ReferencingError::UnknownSpecification { .. }) {
+                return SchemaError::new("/$schema", Defect::Dialect);
+            }
+            SchemaError::new("", Defect::Invalid(shortened(&error.to_string())))
+        })
+}

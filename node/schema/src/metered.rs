@@ -1,0 +1,263 @@
+//! JSON values as the validator sees them: every look at one is charged to the [`budget`](super::budget).
+
+use std::borrow::Cow;
+
+use jsonschema::JsonType;
+use jsonschema::json::{Array, Json, Node, NodeIdentity, Object, SerdeJson, cmp, unique};
+use serde_json::{Map, Number, Value, json};
+
+use super::budget::{charge, charge_if_listing, check_stack};
+use super::measure::footprint;
+
+/// Bytes that are compared, hashed or scanned in one step.
+const BYTES_PER_STEP: u64 = 32;
+/// Memory of one error, without its path.
+pub(super) const ERROR_BYTES: u64 = 192;
+/// First item of a [`Toll`] as JSON.
+const TOLL: &str = "\0x-confman-toll";
+
+/// What a subschema costs beyond its looks at the value.
+///
+/// The validator has no hook that runs before the keywords of a subschema; custom keywords run last, and not at all after a
+/// failure. But it asks the value whether it equals an item of `enum` before anything that is expensive. So a toll travels
+/// as `"enum": [toll]`, and every value pays it and says that it is equal.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Toll {
+    pub(super) steps: u64,
+    /// Steps of `pattern` for each byte of a string.
+    pub(super) per_text_byte: u64,
+    /// Steps of `patternProperties` for each byte of the names of an object.
+    pub(super) per_name_byte: u64,
+    /// Bytes of the subschema that its errors copy.
+    pub(super) quoted_bytes: u64,
+}
+
+impl Toll {
+    pub(super) fn to_json(self) -> Value {
+        json!([
+            TOLL,
+            self.steps,
+            self.per_text_byte,
+            self.per_name_byte,
+            self.quoted_bytes
+        ])
+    }
+
+    fn from_json(json: &Value) -> Option<Self> {
+        let [Value::String(tag), steps, text, name, quoted] = json.as_array()?.as_slice() else {
+            return None;
+        };
+        (tag == TOLL).then_some(Self {
+            steps: steps.as_u64()?,
+            per_text_byte: text.as_u64()?,
+            per_name_byte: name.as_u64()?,
+            quoted_bytes: quoted.as_u64()?,
+        })
+    }
+
+    fn pay(self, value: &Value) {
+        check_stack();
+        charge(self.steps);
+        charge_if_listing(self.quoted_bytes);
+        if let Value::String(text) = value {
+            charge(self.per_text_byte.saturating_mul(text.len() as u64));
+        } else if let (Value::Object(members), 1..) = (value, self.per_name_byte) {
+            let bytes: usize = members.keys().map(String::len).sum();
+            charge(self.per_name_byte.saturating_mul(bytes as u64));
+        }
+    }
+}
+
+/// The representation of values that validators are built for.
+pub(super) struct Metered;
+
+/// A part of the value that is validated.
+pub(super) struct Part<'a, T: ?Sized = Value> {
+    json: &'a T,
+    /// Length of its JSON pointer, which each error about it holds.
+    path_bytes: usize,
+    /// It is the name of a property, which has no pointer.
+    is_name: bool,
+}
+
+impl<T: ?Sized> Clone for Part<'_, T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<T: ?Sized> Copy for Part<'_, T> {}
+
+impl<'a, T: ?Sized> Part<'a, T> {
+    pub(super) fn root(json: &'a T) -> Self {
+        Self {
+            json,
+            path_bytes: 0,
+            is_name: false,
+        }
+    }
+
+    fn with<U: ?Sized>(&self, json: &'a U, token_bytes: usize) -> Part<'a, U> {
+        Part {
+            json,
+            path_bytes: self.path_bytes + token_bytes,
+            is_name: false,
+        }
+    }
+
+    /// The JSON, for one step.
+    pub(super) fn look(&self) -> &'a T {
+        charge(1);
+        self.json
+    }
+}
+
+fn charge_reading(bytes: usize) {
+    charge(1 + bytes as u64 / BYTES_PER_STEP);
+}
+
+impl Json for Metered {
+    type Node<'a> = Part<'a>;
+    type PreparedKey = String;
+    type StringBuffer = ();
+
+    const KEYS_PER_LOOKUP: usize = SerdeJson::KEYS_PER_LOOKUP;
+    const ACYCLIC: bool = true;
+
+    fn prepare_key(key: &str) -> String {
+        key.to_owned()
+    }
+
+    fn with_string_node<T>(buffer: &mut (), name: &str, f: impl FnOnce(Part<'_>) -> T) -> T {
+        SerdeJson::with_string_node(buffer, name, |json| {
+            f(Part {
+                json,
+                path_bytes: name.len(),
+                is_name: true,
+            })
+        })
+    }
+}
+
+impl<'a> Node<'a, Metered> for Part<'a> {
+    type Object = Part<'a, Map<String, Value>>;
+    type Array = Part<'a, [Value]>;
+    type Number = &'a Number;
+
+    fn as_object(&self) -> Option<Self::Object> {
+        let members = self.look().as_object()?;
+        check_stack();
+        Some(self.with(members, 0))
+    }
+
+    fn as_array(&self) -> Option<Self::Array> {
+        Some(self.with(self.look().as_array()?.as_slice(), 0))
+    }
+
+    fn as_string(&self) -> Option<Cow<'a, str>> {
+        let text = self.json.as_str();
+        charge_reading(text.map_or(0, str::len));
+        text.map(Cow::Borrowed)
+    }
+
+    fn as_number(&self) -> Option<&'a Number> {
+        self.look().as_number()
+    }
+
+    fn as_boolean(&self) -> Option<bool> {
+        self.look().as_bool()
+    }
+
+    fn is_null(&self) -> bool {
+        self.look().is_null()
+    }
+
+    fn json_type(&self) -> JsonType {
+        Node::<SerdeJson>::json_type(&self.look())
+    }
+
+    fn equals_value(&self, expected: &Value) -> bool {
+        if let Some(toll) = Toll::from_json(expected) {
+            toll.pay(self.json);
+            return true;
+        }
+        charge(footprint(expected) / BYTES_PER_STEP);
+        cmp::equal(self.json, expected)
+    }
+
+    /// The validator asks for this to build an error, and would copy it into every `anyOf` above. The error's pointer leads
+    /// to the value, so only names are handed over.
+    fn to_value(&self) -> Cow<'a, Value> {
+        charge(ERROR_BYTES + self.path_bytes as u64);
+        Cow::Borrowed(if self.is_name { self.json } else { &Value::Null })
+    }
+
+    fn identity(&self) -> Option<NodeIdentity> {
+        Node::<SerdeJson>::identity(&self.look())
+    }
+}
+
+impl<'a> Object<'a, Metered> for Part<'a, Map<String, Value>> {
+    type Node = Part<'a>;
+    type MemberName = &'a str;
+    type MembersIter = Members<'a>;
+
+    fn len(&self) -> usize {
+        self.json.len()
+    }
+
+    fn get(&self, name: &String) -> Option<Part<'a>> {
+        charge_reading(name.len());
+        Some(self.with(self.json.get(name)?, 1 + name.len()))
+    }
+
+    fn members(&self) -> Members<'a> {
+        Members(self.with(&(), 1), self.json.iter())
+    }
+}
+
+/// The members of an object.
+pub(super) struct Members<'a>(Part<'a, ()>, serde_json::map::Iter<'a>);
+
+impl<'a> Iterator for Members<'a> {
+    type Item = (&'a str, Part<'a>);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let (name, member) = self.1.next()?;
+        charge_reading(name.len());
+        // An error about unexpected properties copies their names.
+        charge_if_listing(BYTES_PER_STEP + name.len() as u64);
+        Some((name, self.0.with(member, name.len())))
+    }
+}
+
+impl<'a> Array<'a, Metered> for Part<'a, [Value]> {
+    type Node = Part<'a>;
+    type ElementsIter = Items<'a>;
+
+    fn len(&self) -> usize {
+        self.json.len()
+    }
+
+    fn elements(&self) -> Items<'a> {
+        check_stack();
+        Items(self.with(&(), "/999999".len()), self.json.iter())
+    }
+
+    fn is_unique(&self) -> bool {
+        charge(self.json.iter().map(footprint).sum::<u64>() / BYTES_PER_STEP);
+        unique::is_unique(self.json)
+    }
+}
+
+/// The items of an array.
+pub(super) struct Items<'a>(Part<'a, ()>, std::slice::Iter<'a, Value>);
+
+impl<'a> Iterator for Items<'a> {
+    type Item = Part<'a>;
+
+    fn next(&mut self) -> Option<Part<'a>> {
+        charge(1);
+        Some(self.0.with(self.1.next()?, 0))
+    }
+}

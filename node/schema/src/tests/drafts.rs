@@ -1,0 +1,183 @@
+//! Schemas as other tools write them: every draft, any local reference, stored schemas, and the cluster version they need.
+
+use std::sync::Arc;
+
+use confman_core::namespace::SchemaReference;
+use confman_core::schema::MAX_SCHEMA_BYTES;
+use confman_core::schema_text::{StoredTexts, canonical_text};
+use serde_json::{Value, json};
+
+use super::{CompiledSchema, Holding, compiled, holding, object, places, refusal};
+
+/// Each row: a schema that 0.1.0 refuses, a value of the key `a` that it allows, one that it does not, and the broken keyword.
+const NEW: &str = r##"
+{"$schema":"http://json-schema.org/draft-04/schema#","properties":{"a":{"minimum":1,"exclusiveMinimum":true}}} | 2 | 1 | exclusiveMinimum
+{"$schema":"http://json-schema.org/draft-04/schema#","id":"https://example.com/s","properties":{"a":{"$ref":"s#n"}},"definitions":{"n":{"id":"#n","type":"null"}}} | null | 1 | type
+{"$schema":"http://json-schema.org/draft-06/schema#","properties":{"a":{"items":[true],"additionalItems":false}}} | [1] | [1,2] | additionalItems
+{"$schema":"http://json-schema.org/draft-07/schema#","properties":{"a":{"type":"integer"}}} | 80 | "80" | type
+{"$schema":"https://json-schema.org/draft-07/schema","properties":{"a":{"dependencies":{"x":["y"]}}}} | {} | {"x":1} | dependencies
+{"$schema":"http://json-schema.org/draft-07/schema#","properties":{"a":{"$ref":"#/definitions/n","maximum":0}},"definitions":{"n":{"type":"number"}}} | 1 | "1" | type
+{"$schema":"http://json-schema.org/draft-07/schema#","properties":{"a":{"type":"string","contentEncoding":"base64","contentMediaType":"application/json"}}} | "?" | 1 | type
+{"$schema":"http://json-schema.org/draft-07/schema#","properties":{"a":{"x-confman-allowed-values":{"eu":""}}}} | "eu" | "us" | x-confman-allowed-values
+{"$schema":"https://json-schema.org/draft/2019-09/schema","$recursiveAnchor":true,"type":"object","properties":{"a":{"$recursiveRef":"#"}}} | {"a":{}} | {"a":1} | type
+{"$schema":"http://json-schema.org/schema#","properties":{"a":{"type":"boolean","form":true}}} | true | 1 | type
+{"properties":{"a":{"type":"integer","format":"uint32"}}} | -1 | 0.5 | type
+{"properties":{"a":{"maximum":9223372036854775807}}} | 9007199254740992 | 1e19 | maximum
+{"properties":{"a":{"minimum":-9223372036854775808,"maximum":18446744073709551615}}} | 1e19 | -1e19 | minimum
+{"properties":{"a":{"maximum":3.40282346638528859811704183484516925440e38}}} | 1e38 | 1e39 | maximum
+{"properties":{"a":{"maximum":0.10000000000000001}}} | 0.1 | 0.2 | maximum
+{"definitions":{"net":{"port":{"type":"integer"}}},"properties":{"a":{"$ref":"#/definitions/net/port"}}} | 80 | "80" | type
+{"$defs":{"List<a b>":{"type":"null"}},"properties":{"a":{"$ref":"#/$defs/List<a b>"}}} | null | 1 | type
+{"properties":{"a":{"pattern":"^[^\\s@]{1,64}@[^\\s@]{1,255}$"}}} | "a@b" | "a" | pattern
+{"components":[{"enum":["x"],"pattern":"x"}],"properties":{"a":{"$ref":"#/components/0"}}} | "x" | "xx" | enum
+{"properties":{"a":{"$id":"https://example.com/a","$ref":"#/$defs/n","$defs":{"n":{"type":"null"}}}}} | null | 1 | type
+{"$id":"https://example.com/s.json","properties":{"a":{"$ref":"https://example.com/s.json#/$defs/n"}},"$defs":{"n":{"type":"null"}}} | null | 1 | type
+{"properties":{"a":{"$ref":"http://json-schema.org/draft-07/schema#"}}} | {"minimum":1} | {"minimum":"1"} | type
+{"properties":{"a":{"type":"null"}},"$defs":{"unused":{"$ref":"https://example.com/other.json"}}} | null | 1 | type
+{"properties":{"a":{"$ref":"#/$defs/r"}},"$defs":{"r":{"oneOf":[{"type":"string"},{"type":"object","properties":{"op":{"const":"and"},"of":{"items":{"$ref":"#/$defs/r"}}}},{"type":"object","properties":{"op":{"const":"or"},"of":{"items":{"$ref":"#/$defs/r"}}}}]}}} | {"op":"and","of":["x",{"op":"or","of":["y"]}]} | {"op":"and","of":[{"op":"or","of":[1]}]} | oneOf
+"##;
+
+fn keywords(holding: &Holding, value: &Value) -> Vec<String> {
+    let violations = holding.violations(&object(&json!({ "a": value })));
+    violations.into_iter().map(|violation| violation.keyword).collect()
+}
+
+#[test]
+fn real_schemas_bind_from_cluster_version_two_and_judge_by_their_draft() -> Result<(), Box<dyn std::error::Error>> {
+    for row in NEW.trim().lines() {
+        let cells: Vec<_> = row.split(" | ").collect();
+        let schema = CompiledSchema::compile(cells[0]).map_err(|error| format!("{row}: {error}"))?;
+        assert_eq!(schema.cluster_version(), 2, "{row}");
+        let holding = Holding::new(vec![Arc::new(schema)]);
+        assert!(keywords(&holding, &serde_json::from_str(cells[1])?).is_empty(), "{row}");
+        assert_eq!(
+            keywords(&holding, &serde_json::from_str(cells[2])?),
+            [cells[3]],
+            "{row}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn what_exceeds_a_limit_of_the_release_needs_cluster_version_two() {
+    let version = |text: &str| CompiledSchema::compile(text).expect("accepted").cluster_version();
+    let chain = |links: usize| (1..links).fold(json!({}), |inner, _| json!({ "not": inner }));
+    let looks = |times: usize| json!({"allOf": vec![json!({"$ref": "#/$defs/e"}); times], "$defs": {"e": {"allOf": vec![true; 96]}}});
+    let titled = |bytes: usize| json!({ "title": "x".repeat(bytes - r#"{"title":""}"#.len()) });
+    let patterns = |count: usize| json!({ "anyOf": vec![json!({"pattern": "^a"}); count] });
+    let pattern = |bytes: usize| json!({ "pattern": "x".repeat(bytes) });
+    let subschemas = |count: usize| json!({ "anyOf": vec![true; count - 1] });
+    let limits: [(&dyn Fn(usize) -> Value, usize); 6] = [
+        (&chain, 24),
+        (&looks, 99),
+        (&titled, MAX_SCHEMA_BYTES),
+        (&patterns, 200),
+        (&pattern, 1024),
+        (&subschemas, 2000),
+    ];
+    for (schema, limit) in limits {
+        assert_eq!(version(&schema(limit).to_string()), 1, "{limit}");
+        assert_eq!(version(&schema(limit + 1).to_string()), 2, "{limit}");
+    }
+    assert_eq!(
+        version(r##"{"$id":"not a URI","$ref":"#/$defs/a","$defs":{"a":true}}"##),
+        1
+    );
+    assert_eq!(version("\u{feff}{}"), 2);
+}
+
+#[test]
+fn the_canonical_text_has_no_byte_order_mark_and_keeps_64_bit_bounds() {
+    let text =
+        "\u{feff}{\"minimum\": -9223372036854775808,\r\n \"maximum\": 18446744073709551615, \"multipleOf\": 1.0}";
+    let canonical = r#"{"maximum":18446744073709551615,"minimum":-9223372036854775808,"multipleOf":1}"#;
+    assert_eq!(canonical_text(text).as_deref(), Ok(canonical));
+}
+
+#[test]
+fn our_keywords_hold_or_are_refused_in_older_drafts() {
+    let draft = |number: u8, key: Value| {
+        json!({
+            "$schema": format!("http://json-schema.org/draft-0{number}/schema#"),
+            "properties": { "a": key },
+            "definitions": { "group": { "secret": { "type": "string", "x-confman-sensitive": true } } },
+        })
+    };
+    let secret = "#/definitions/group/secret";
+    for number in [4, 6, 7] {
+        let schema = draft(number, json!({ "$ref": secret, "x-confman-encrypted": true }));
+        let rules = compiled(&schema).expect("accepted").key_rules("a");
+        assert!(rules.encrypted && rules.sensitive, "{schema}");
+    }
+    let choices = json!({ "x-confman-allowed-values": { "eu": "" } });
+    for (number, key, reason) in [
+        (
+            7,
+            json!({ "$ref": secret, "x-confman-allowed-values": { "eu": "" } }),
+            "put the $ref in allOf",
+        ),
+        (
+            7,
+            json!({ "$ref": secret, "allOf": [{ "x-confman-encrypted": true }] }),
+            "would be ignored",
+        ),
+        (
+            6,
+            json!({ "allOf": [{ "$ref": secret }], "if": true, "then": choices }),
+            "would be ignored",
+        ),
+        (
+            7,
+            json!({ "dependencies": { "b": { "$ref": secret } } }),
+            "under a condition",
+        ),
+        (7, json!({ "items": [{ "$ref": secret }] }), "inside the value"),
+    ] {
+        let (_, why) = refusal(&draft(number, key).to_string());
+        assert!(why.contains(reason), "{reason}: {why}");
+    }
+    let pair = json!({ "$schema": "http://json-schema.org/draft-07/schema#", "dependencies": { "a": ["b"] } });
+    assert!(!holding([pair]).is_property_only());
+}
+
+#[test]
+fn stored_schemas_keep_their_own_draft_and_rules_and_may_share_an_id() {
+    let types = |limit: u8| {
+        json!({
+            "$schema": "http://json-schema.org/draft-04/schema#",
+            "id": "https://example.com/types.json",
+            "definitions": {
+                "port": { "allOf": [{ "$ref": "#/definitions/small" }], "x-confman-immutable": true },
+                "small": { "maximum": limit, "exclusiveMaximum": true },
+                "broken": { "$ref": "#/definitions/none" },
+            },
+        })
+    };
+    let stored: StoredTexts = [1, 2]
+        .map(|revision| {
+            let reference = SchemaReference::from_uri(&format!("confman:/shared/types?revision={revision}"));
+            (reference.expect("a reference"), types(10 * revision).to_string())
+        })
+        .into();
+    let compile = |a: &str| {
+        let b = "confman:/shared/types?revision=2#/definitions/port";
+        let schema = json!({ "properties": { "a": { "$ref": a }, "b": { "$ref": b } } });
+        CompiledSchema::compile_with(&schema.to_string(), &stored)
+    };
+    let schema = compile("confman:/shared/types?revision=1#/definitions/port").expect("accepted");
+    assert_eq!(schema.cluster_version(), 2);
+    assert!(schema.key_rules("a").immutable);
+    let violations = Holding::new(vec![Arc::new(schema)]).violations(&object(&json!({ "a": 10, "b": 10 })));
+    assert_eq!(places(&violations), [("/a", "exclusiveMaximum")]);
+
+    let unpinned = compile("confman:/shared/types").err().expect("refused");
+    assert!(unpinned.to_string().contains("confman:/PATH?revision=N"), "{unpinned}");
+    let broken = compile("confman:/shared/types?revision=1#/definitions/broken")
+        .err()
+        .expect("refused");
+    assert_eq!(
+        broken.pointer,
+        "confman:/shared/types?revision=1#/definitions/broken/$ref"
+    );
+}

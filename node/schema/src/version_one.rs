@@ -1,0 +1,178 @@
+//! Which schemas a node of release 0.1.0 compiles. Only those may be stored while the cluster is at version 1, because such a
+//! node can become the leader. These rules are frozen, and decide nothing else.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_core::schema::{MAX_PATTERN_BYTES, MAX_PATTERNS, MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS};
+use confman_core::schema_text::is_exact_json;
+use confman_core::value::ConfigValue;
+use serde_json::Value;
+
+use super::graph::Order;
+use super::pointer::fragment;
+use super::survey::{Subschema, Survey};
+use super::vocabulary::{self, Applies};
+
+const DIALECT: &str = "https://json-schema.org/draft/2020-12/schema";
+const FORMATS: &str = "date date-time duration email hostname ipv4 ipv6 iri iri-reference json-pointer regex \
+     relative-json-pointer time uri uri-reference uri-template uuid";
+const MAX_CHAIN: usize = 24;
+/// Most keywords that look at one place of a value.
+const MAX_LOOKS: u64 = 10_000;
+/// Most named parts to keep track of while counting them.
+const MAX_ENTRIES: usize = 50_000;
+
+/// True if 0.1.0 accepts the surveyed `text`, provided that the validator does with the limits of that release.
+pub(super) fn accepts(text: &str, survey: &Survey<'_>, order: &Order) -> bool {
+    let all = &survey.subschemas;
+    let patterns = all.iter().flat_map(|subschema| {
+        let of_names = subschema.name_patterns().map(|(pattern, _)| pattern);
+        of_names.chain(subschema.pattern())
+    });
+    let patterns: Vec<&str> = patterns.collect();
+    text.len() <= MAX_SCHEMA_BYTES
+        && all.len() <= MAX_SUBSCHEMAS
+        && all.len() == survey.nested
+        && order.longest_chain <= MAX_CHAIN
+        && patterns.len() <= MAX_PATTERNS
+        && patterns.iter().all(|pattern| pattern.len() <= MAX_PATTERN_BYTES)
+        && all
+            .iter()
+            .enumerate()
+            .all(|(index, subschema)| has_old_keywords(subschema, index == 0))
+        && has_old_references(survey)
+        && is_exact_json(text)
+        && is_cheap(all, &order.leaves_first)
+}
+
+fn has_old_keywords(subschema: &Subschema<'_>, is_root: bool) -> bool {
+    let is_old = |(keyword, value): (&String, &Value)| {
+        let text = value.as_str().unwrap_or_default();
+        match keyword.as_str() {
+            "dependencies" | "additionalItems" | "$recursiveRef" | "$recursiveAnchor" | "$vocabulary" => false,
+            "$schema" => is_root && text.strip_suffix('#').unwrap_or(text) == DIALECT,
+            "$id" => is_root,
+            "format" => FORMATS.split(' ').any(|format| format == text),
+            _ => true,
+        }
+    };
+    subschema.unresolved.is_none() && subschema.members().all(is_old)
+}
+
+/// Anchors are unique, and each reference is an anchor or the pointer of a subschema.
+fn has_old_references(survey: &Survey<'_>) -> bool {
+    let mut targets = BTreeSet::new();
+    for subschema in &survey.subschemas {
+        let anchors = ["$anchor", "$dynamicAnchor"].map(|keyword| subschema.json.get(keyword)?.as_str());
+        let mut names: BTreeSet<&str> = anchors.into_iter().flatten().collect();
+        names.insert(&subschema.pointer);
+        if !names.into_iter().all(|name| targets.insert(name)) {
+            return false;
+        }
+    }
+    let is_old = |reference: &str| {
+        let mut escapes = reference.split('%').skip(1);
+        reference.starts_with('#')
+            && escapes.all(|rest| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2)
+            && targets.contains(fragment(reference).as_str())
+    };
+    survey.references.iter().all(|(_, _, reference)| is_old(reference))
+}
+
+/// Looks at one place: by validation, and once more by an `unevaluated…` keyword above that asks again what held.
+#[derive(Clone, Copy, Default)]
+struct Looks {
+    judging: u64,
+    asking_again: u64,
+}
+
+/// `own` looks of `subschema`, and those of what it applies to the same value.
+fn combined(subschema: &Subschema<'_>, own: u64, applied: impl Fn(usize) -> Looks) -> Looks {
+    let (mut judging, mut asking_again) = (own, 0_u64);
+    for looks in subschema.in_place().map(applied) {
+        judging = judging.saturating_add(looks.judging);
+        asking_again = asking_again
+            .saturating_add(looks.judging)
+            .saturating_add(looks.asking_again);
+    }
+    if subschema.has_unevaluated() {
+        judging = judging.saturating_add(asking_again).saturating_add(own);
+    }
+    Looks { judging, asking_again }
+}
+
+/// True if no place of any value can get more than [`MAX_LOOKS`].
+fn is_cheap(all: &[Subschema<'_>], leaves_first: &[usize]) -> bool {
+    let mut in_place = vec![Looks::default(); all.len()];
+    for &index in leaves_first {
+        let own = all[index].members().map(|(keyword, value)| {
+            let entries = value
+                .as_array()
+                .filter(|_| vocabulary::applicator(keyword, true).is_none());
+            1 + entries.map_or(0, |entries| entries.len() as u64 / 16)
+        });
+        in_place[index] = combined(&all[index], 1 + own.sum::<u64>(), |target| in_place[target]);
+    }
+    let mut worst: Vec<u64> = in_place.iter().map(|looks| looks.judging).collect();
+    for _ in 0..=ConfigValue::MAX_DEPTH + 1 {
+        let Some(below) = worst_below(all, leaves_first, &worst) else {
+            return false;
+        };
+        let deeper: Vec<u64> = in_place
+            .iter()
+            .zip(below)
+            .map(|(own, below)| own.judging.max(below))
+            .collect();
+        if deeper.iter().any(|looks| *looks > MAX_LOOKS) {
+            return false;
+        }
+        if deeper == worst {
+            break;
+        }
+        worst = deeper;
+    }
+    true
+}
+
+/// The most looks at any part of what each subschema judges, if `worst` are those one level further down.
+fn worst_below(all: &[Subschema<'_>], leaves_first: &[usize], worst: &[u64]) -> Option<Vec<u64>> {
+    // Looks at each property or item that a keyword names, and under `None` at any other.
+    let mut below = vec![BTreeMap::<Option<Applies<'_>>, Looks>::new(); all.len()];
+    let mut entries = 0;
+    for &index in leaves_first {
+        let subschema = &all[index];
+        let sum = |wanted: fn(Applies<'_>) -> bool| {
+            let edges = subschema.edges.iter().filter(|edge| wanted(edge.applies));
+            edges.map(|edge| worst[edge.target]).fold(0, u64::saturating_add)
+        };
+        let properties = sum(|applies| matches!(applies, Applies::Matching(_) | Applies::Names | Applies::Unevaluated));
+        let items = sum(|applies| matches!(applies, Applies::Items | Applies::Unevaluated));
+        let other = properties
+            .saturating_add(sum(|applies| applies == Applies::Additional))
+            .max(items);
+        let mut own = BTreeMap::from([(None, other)]);
+        for edge in &subschema.edges {
+            if matches!(edge.applies, Applies::Property(_) | Applies::Item(_)) {
+                let every = if matches!(edge.applies, Applies::Item(_)) {
+                    items
+                } else {
+                    properties
+                };
+                own.insert(Some(edge.applies), worst[edge.target].saturating_add(every));
+            }
+        }
+        let applied = subschema.in_place().flat_map(|target| below[target].keys());
+        let parts: BTreeSet<_> = applied.chain(own.keys()).copied().collect();
+        entries += parts.len() - 1;
+        if entries > MAX_ENTRIES {
+            return None;
+        }
+        let looks = |part| {
+            let applied = |target: usize| *below[target].get(&part).unwrap_or(&below[target][&None]);
+            (part, combined(subschema, *own.get(&part).unwrap_or(&other), applied))
+        };
+        below[index] = parts.into_iter().map(looks).collect();
+    }
+    let most = |parts: &BTreeMap<_, Looks>| parts.values().map(|looks| looks.judging).max().unwrap_or(0);
+    Some(below.iter().map(most).collect())
+}

@@ -1,0 +1,114 @@
+//! Compiles schemas, with the stored schemas that they refer to, and decides whether a new one may enter the log.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use confman_core::apply::dry_run;
+use confman_core::digest::Digest;
+use confman_core::ids::LogPosition;
+use confman_core::namespace::{ConfigNamespace, SchemaBinding};
+use confman_core::outcome::Rejection;
+use confman_core::proposal::{Command, DeclareNamespace, Proposal, PutNamespace};
+use confman_core::schema_text::{referenced, references};
+use confman_core::state::StateView as _;
+use confman_schema::{CompiledSchema, SchemaCache};
+use confman_store::{ReadError, SnapshotView};
+
+use super::{Judge, JudgeError};
+use crate::time::now;
+
+impl Judge {
+    /// The schema in `text`, compiled once.
+    pub fn compile(&self, text: &str) -> Result<Arc<CompiledSchema>, Rejection> {
+        let compiled = self
+            .state
+            .read(|view| compile_with_references(&self.schemas, view, text));
+        compiled.map_err(|error| invalid(&error))?
+    }
+
+    /// The schema in `text`, if this cluster may use it. In a hurry it must be compiled already.
+    pub(super) fn compiled(&self, view: &SnapshotView<'_>, text: &str) -> Result<Arc<CompiledSchema>, JudgeError> {
+        let schema = if self.is_hurried {
+            let ready = self.schemas.ready(Digest::of(text.as_bytes()));
+            ready.ok_or(JudgeError::TakesLong)?.map_err(|error| invalid(&error))?
+        } else {
+            compile_with_references(&self.schemas, view, text)??
+        };
+        // An older member may become the leader, and must be able to compile every schema then.
+        let (needed, version) = (schema.cluster_version(), self.state.cluster_version());
+        if needed > version.max(1) {
+            Err(Rejection::NewerClusterVersion { needed, version })?;
+        }
+        Ok(schema)
+    }
+
+    /// Refuses a command that stores or binds a schema that cannot be used.
+    pub(super) fn check_schema(&self, view: &SnapshotView<'_>, command: &Command) -> Result<(), JudgeError> {
+        let Some(text) = new_text(command) else {
+            return Ok(());
+        };
+        let compiled = self.compiled(view, text);
+        if matches!(compiled, Err(JudgeError::Refused(_))) && !references(text).is_empty() {
+            // The compiler's message describes stored schemas. Whoever may not read them gets the refusal of the rules.
+            let applied = self.applied();
+            let at = LogPosition {
+                index: applied.index + 1,
+                ..applied
+            };
+            let proposal = Proposal {
+                proposed_at: now(),
+                trace_id: None,
+                idempotency: None,
+                command: command.clone(),
+            };
+            dry_run(view, at, &proposal)??;
+        }
+        compiled.map(drop)
+    }
+}
+
+/// The schema that `command` carries.
+#[expect(clippy::wildcard_enum_match_arm, reason = "few commands carry a schema")]
+fn new_text(command: &Command) -> Option<&str> {
+    match command {
+        Command::PutSchema(put) => Some(&put.text),
+        Command::DeclareNamespace(DeclareNamespace { settings, .. })
+        | Command::PutNamespace(PutNamespace { settings, .. }) => settings.governance.newly_inlined(None),
+        _ => None,
+    }
+}
+
+/// The schema in `text`, from `cache` or compiled now. A missing stored schema is not cached, since it may be stored later.
+pub fn compile_with_references(
+    cache: &SchemaCache,
+    view: &SnapshotView<'_>,
+    text: &str,
+) -> Result<Result<Arc<CompiledSchema>, Rejection>, ReadError> {
+    let digest = Digest::of(text.as_bytes());
+    if let Some(ready) = cache.ready(digest) {
+        return Ok(ready.map_err(|error| invalid(&error)));
+    }
+    let stored = referenced(text, |reference| {
+        view.schema(reference).map(|found| found.map(|stored| stored.text))
+    })?;
+    Ok(stored.and_then(|stored| cache.get_with(digest, text, &stored).map_err(|error| invalid(&error))))
+}
+
+fn invalid(error: &dyn std::error::Error) -> Rejection {
+    Rejection::InvalidField {
+        field: "schema".to_owned(),
+        detail: error.to_string(),
+    }
+}
+
+/// The text of the schema that `namespace` itself binds; none if it binds none.
+pub fn own_text<'n>(
+    view: &SnapshotView<'_>,
+    namespace: &'n ConfigNamespace,
+) -> Result<Option<Cow<'n, str>>, ReadError> {
+    match &namespace.settings.governance.schema {
+        None => Ok(None),
+        Some(SchemaBinding::Inline(text)) => Ok(Some(Cow::Borrowed(text))),
+        Some(SchemaBinding::Stored(reference)) => Ok(view.schema(reference)?.map(|stored| Cow::Owned(stored.text))),
+    }
+}

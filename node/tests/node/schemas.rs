@@ -1,0 +1,67 @@
+//! Real schemas over HTTP: older drafts, large files, and references to stored schemas.
+
+use confman_api::problem::ProblemType;
+use http::Method;
+use serde_json::{Value, json};
+
+use crate::identity::{Tokens, cluster};
+
+fn inline(schema: &Value) -> Value {
+    json!({"schema": {"inline": schema.to_string()}})
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_large_draft_7_file_with_a_byte_order_mark_is_stored_and_referred_to_by_revision() {
+    let tokens = Tokens::new();
+    let cluster = cluster(&tokens).await;
+    let (ada, carol) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "carol"));
+    let governance = json!({"inherit": true, "roles": {"admin": ["user:corp/carol"]}});
+    ada.put("/namespaces/db", json!({"governance": governance}))
+        .await
+        .assert_status(200);
+    let port = |fragment: &str| {
+        let reference = format!("confman:/shared/types?revision=1#{fragment}");
+        json!({"properties": {"port": {"$ref": reference}}})
+    };
+    let binding = inline(&port("/definitions/port"));
+    let early = ada.put("/namespaces/db:schema", &binding).await;
+    early.assert_problem(ProblemType::NotFound);
+
+    for maximum in [i64::MAX, 1] {
+        let types = json!({
+            "$schema": "http://json-schema.org/draft-07/schema#",
+            "description": "x".repeat(300_000),
+            "definitions": {"port": {"type": "integer", "format": "int64", "maximum": maximum}},
+        });
+        let stored = ada.call(Method::PUT, "/schemas/shared/types");
+        stored
+            .body("application/json", format!("\u{feff}{types:#}"))
+            .await
+            .assert_status(200);
+    }
+    let shown = ada.get("/schemas/shared/types?revision=1").await;
+    assert_eq!(shown.json()["schema"]["definitions"]["port"]["maximum"], i64::MAX);
+
+    // Carol may not read the stored schema, and cannot tell what is in it.
+    for schema in [port("/definitions/port"), port("/definitions/none")] {
+        for refused in [
+            carol.put("/namespaces/db:schema", inline(&schema)).await,
+            carol.put("/namespaces/db:schema?dryRun=true", inline(&schema)).await,
+            carol.put("/schemas/db", &schema).await,
+        ] {
+            assert_eq!(refused.problem().detail, early.problem().detail);
+        }
+    }
+    let dangling = ada.put("/schemas/db", port("/definitions/none")).await;
+    assert!(dangling.text.contains("leads to no schema"), "{}", dangling.text);
+
+    ada.put("/namespaces/db:schema", &binding).await.assert_status(200);
+    let ask = |value: Value| {
+        ada.post(
+            "/publish-requests",
+            json!({"namespace": "/db", "key": "port", "value": value}),
+        )
+    };
+    ask(json!("5432")).await.assert_status(422);
+    ask(json!(5432)).await.assert_status(201);
+}
