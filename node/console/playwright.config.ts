@@ -30,5 +30,6 @@ export default defineConfig({
     { name: "kubectl", testDir: "tests", testMatch: "kubectl.spec.ts" },
     { name: "bench", testDir: "tests", testMatch: "bench.spec.ts" },
     { name: "screenshots", testDir: "tests", testMatch: "screenshots.spec.ts" },
-  ],
+    // A run empties its output directory, and two may run at once.
+  ].map((project) => ({ ...project, outputDir: `test-results/${project.name}` })),
 });

@@ -58,7 +58,8 @@ function SignedIn({ config }: { config: Config }): ReactNode {
   return (
     <LoginContext value={{ config, me: whoami.data }}>
       <Shell>
-        <ErrorBoundary key={path}>
+        {/* Each page starts afresh, but the namespace tree stays as it was left. */}
+        <ErrorBoundary key={path.startsWith("/browse") ? "/browse" : path}>
           <Suspense fallback={<Loading />}>
             <Routes />
           </Suspense>

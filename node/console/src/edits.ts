@@ -38,7 +38,8 @@ export function editOfChange(change: KeyChange, expectedVersion: number): Edit {
 
 export function editOf(key: string, stored: Stored | undefined, expectedVersion: number): Edit {
   if (stored?.value !== undefined && !stored.sensitive) return editOfChange(putOf(key, stored), expectedVersion);
-  const format = stored?.type === "secret-ref" ? "secretRef" : "text";
+  const isText = !stored?.type || stored.type === "string" || stored.type === "binary";
+  const format = stored?.type === "secret-ref" ? "secretRef" : isText ? "text" : "json";
   return { key, format, text: "", expectedVersion, isSecret: stored?.sensitive };
 }
 

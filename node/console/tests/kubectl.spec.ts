@@ -1,6 +1,6 @@
 import { expect, type Page } from "@playwright/test";
 
-import { button, test } from "./support/fixtures";
+import { addKey, button, expectState, test, visit } from "./support/fixtures";
 import { requiredEnv } from "./support/node";
 import { reviewStory } from "./support/story";
 
@@ -14,5 +14,17 @@ test("two users review through kubectl confman ui", async ({ newPage }) => {
   };
   const [ada, bob] = [await open("CONFMAN_UI_ADA"), await open("CONFMAN_UI_BOB")];
   await ada.reload();
-  await reviewStory(ada, bob, requiredEnv("CONFMAN_UI_NAMESPACE"));
+  const namespace = requiredEnv("CONFMAN_UI_NAMESPACE");
+  await reviewStory(ada, bob, namespace);
+
+  // The caller has applied a ConfigSet with this key. Its new value is too large for an object, so it needs a draft.
+  await visit(ada, `/edit${namespace}`);
+  const value = await addKey(ada, "owned");
+  await expect(ada.getByText("owns 1 of these keys")).toBeVisible();
+  await expect(ada.getByText("kind: ConfigSet")).toBeVisible();
+  await value.fill(JSON.stringify("large ".repeat(25_000)));
+  await button(ada, "Submit for review").click();
+  await expectState(ada, "Pending review");
+  await button(ada, "Withdraw").click();
+  await expectState(ada, "Withdrawn");
 });

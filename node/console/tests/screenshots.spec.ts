@@ -1,4 +1,4 @@
-// Writes every screen to test-results/screens, and the review screen to docs/images.
+// Writes every screen to test-results/screenshots, and the review screen to docs/images.
 import { button, test } from "./support/fixtures";
 import { addSamples, tour } from "./support/samples";
 
@@ -16,7 +16,7 @@ test("screenshots", async ({ node, newPage }) => {
       await page.setViewportSize({ width, height });
       await page.emulateMedia({ colorScheme });
       await page.waitForSelector(`html[data-mantine-color-scheme=${colorScheme}]`);
-      await page.screenshot({ path: `test-results/screens/${look}-${name}.png`, fullPage: true });
+      await page.screenshot({ path: `test-results/screenshots/${look}-${name}.png`, fullPage: true });
       if (name === "request" && look === "light")
         await page.screenshot({ path: "../../docs/images/console-review.png" });
     }

@@ -15,6 +15,11 @@ export function hasStatus(error: unknown, ...statuses: number[]): boolean {
   return error instanceof ApiError && statuses.includes(error.problem.status);
 }
 
+/** Whether the node said no, so that asking again would not help. */
+export function isRefusal(error: unknown): boolean {
+  return error instanceof ApiError && error.problem.status < 500 && !hasStatus(error, 408, 429);
+}
+
 /** A proxy's error page is not a problem document. */
 async function problemOf(response: Response): Promise<Problem> {
   const body: unknown = await response.json().catch(() => undefined);

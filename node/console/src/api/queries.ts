@@ -10,7 +10,7 @@ import {
 
 import { onSessionChange } from "../auth/session";
 import { keyTarget, namespaceTarget } from "../paths";
-import { api, ApiError, dataOf, fresh, hasStatus, send } from "./client";
+import { api, dataOf, fresh, hasStatus, isRefusal, send } from "./client";
 import type { ConfigSet, EffectiveValue, Namespace, PublishRequest, Schemas } from "./types";
 
 const MAX_PAGE = "1000";
@@ -20,7 +20,7 @@ export const queryClient = new QueryClient({
     queries: {
       staleTime: 5000,
       networkMode: "always",
-      retry: (failures, error) => failures < 2 && !(error instanceof ApiError && error.problem.status < 500),
+      retry: (failures, error) => failures < 2 && !isRefusal(error),
     },
     mutations: { networkMode: "always" },
   },

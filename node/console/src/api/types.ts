@@ -43,22 +43,15 @@ export interface GovernanceChange {
 
 export type Refusal = Schemas["RefusalView"];
 
-export interface Warning {
-  code: string;
-  key?: string | null;
-  message: string;
-}
-
 export type PublishRequest = Omit<Schemas["PublishRequestView"], "governance"> & {
   governance?: GovernanceChange;
-  warnings?: Warning[];
 };
 
 export type Namespace = Omit<Schemas["NamespaceView"], "managedBy"> & {
   managedBy?: KubernetesObject | null;
 };
 
-export type Problem = Omit<Schemas["Problem"], "violations"> & { violations?: Violation[]; warnings?: Warning[] };
+export type Problem = Omit<Schemas["Problem"], "violations"> & { violations?: Violation[] };
 export type EffectiveValue = Schemas["EffectiveValueView"];
 export type DiffEntry = Schemas["DiffEntryView"];
 

@@ -1,7 +1,7 @@
 import { keepPreviousData, useQuery, type UseQueryResult } from "@tanstack/react-query";
 
 import { keyTarget } from "../paths";
-import { api, ApiError, dataOf } from "./client";
+import { api, dataOf, isRefusal } from "./client";
 import type { KeyChange, PublishRequest, ReviewAction, Schemas, Submission } from "./types";
 
 /** The most that a PublishRequest object holds for one key. */
@@ -58,7 +58,7 @@ async function once<T>(write: unknown, send: (idempotencyKey: string) => Promise
   try {
     return await send(key);
   } catch (error) {
-    if (!(error instanceof ApiError) || error.problem.status >= 500) unanswered.set(name, key);
+    if (!isRefusal(error)) unanswered.set(name, key);
     throw error;
   }
 }

@@ -9,7 +9,7 @@ const MAX_SHOWN = 50_000;
 export function CodeBlock({ text }: { text: string }): ReactNode {
   return (
     <div className="code-block">
-      <pre tabIndex={0}>
+      <pre tabIndex={0} data-multiline={text.includes("\n") || undefined}>
         <Visible text={text.slice(0, MAX_SHOWN)} />
         {text.length > MAX_SHOWN && <em className="muted">{"\n"}Shortened here. Copy it to get the rest.</em>}
       </pre>

@@ -1,5 +1,5 @@
 import { Button } from "@mantine/core";
-import type { ReactNode } from "react";
+import { type ReactNode, useTransition } from "react";
 
 import { count } from "../text";
 
@@ -13,6 +13,7 @@ interface Props {
 
 /** Ends a list of which only the beginning is rendered. */
 export function ShowMore({ shown, total, noun, step, onChange }: Props): ReactNode {
+  const [isPending, startTransition] = useTransition();
   if (shown >= total) return null;
   return (
     <div className="row show-more">
@@ -24,7 +25,7 @@ export function ShowMore({ shown, total, noun, step, onChange }: Props): ReactNo
           Show {step} more
         </Button>
       )}
-      <Button variant="default" size="xs" onClick={() => onChange(Infinity)}>
+      <Button variant="default" size="xs" loading={isPending} onClick={() => startTransition(() => onChange(Infinity))}>
         Show all
       </Button>
     </div>

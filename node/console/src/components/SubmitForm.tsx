@@ -3,6 +3,7 @@ import { useMutation, type UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useLocation } from "wouter";
 
+import { isRefusal } from "../api/client";
 import { queryClient, useNamespace } from "../api/queries";
 import type { Namespace, PublishRequest, Submission } from "../api/types";
 import { submit, withDrafts } from "../api/writes";
@@ -73,7 +74,7 @@ export function SubmitForm(props: Props): ReactNode {
         value={reason}
         onChange={(event) => props.onReasonChange(event.target.value)}
       />
-      {submission && <ErrorAlert error={dryRun.error} />}
+      {submission && <ErrorAlert error={dryRun.error} retry={isRefusal(dryRun.error) ? undefined : dryRun.refetch} />}
       {shown && <Warnings request={shown} />}
       <ErrorAlert error={send.error} />
       {isClosed ? (

@@ -82,7 +82,7 @@ export function ErrorAlert({ error, retry }: { error: unknown; retry?: () => unk
         </p>
       )}
       {problem?.warnings && (
-        <Violations violations={problem.warnings.map(({ key, message }) => ({ pointer: `/${key ?? ""}`, message }))} />
+        <Violations violations={problem.warnings.map(({ key, message }) => ({ pointer: `/${key}`, message }))} />
       )}
       {problem?.traceId && problem.status >= 500 && <p className="muted">Trace ID {problem.traceId}</p>}
       {retry && (

@@ -100,6 +100,7 @@ function ChangeCard(props: { change: Change; isSplit: boolean; children: ReactNo
           <span className="muted small">{typeAfter ?? typeBefore}</span>
         )}
         {note && <Label>{note}</Label>}
+        {after.kind === "value" && after.value === "" && <Label>Empty</Label>}
         {texts.some((text) => (text ?? "").search(INVISIBLE) >= 0) && (
           <Label tone="warning">Invisible characters</Label>
         )}

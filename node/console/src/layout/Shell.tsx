@@ -44,7 +44,11 @@ export function Shell({ children }: { children: ReactNode }): ReactNode {
         <div className="row push account">
           <span role="status">{!isLive && <Label tone="warning">Reconnecting…</Label>}</span>
           {config.mode === "dev" && <Label>Development</Label>}
-          {config.context && <Label>{config.context}</Label>}
+          {config.context && (
+            <Label>
+              <bdi title={config.context}>{config.context}</bdi>
+            </Label>
+          )}
           <AccountMenu showHelp={help.open} />
         </div>
       </header>

@@ -89,7 +89,9 @@ function Overview({ cluster }: { cluster: Schemas["ClusterStatusView"] }): React
                   {report ? role : "Unreachable"}
                 </Label>
               </td>
-              <td className="nowrap">{report && `${report.lag.toLocaleString("en")} behind`}</td>
+              <td className="nowrap">
+                {report && (report.lag > 0 ? `${report.lag.toLocaleString("en")} behind` : "Up to date")}
+              </td>
               <td className="nowrap">{report && <Disk disk={report.disk} />}</td>
               <td>{report?.version}</td>
             </tr>

@@ -31,9 +31,12 @@ test("unsent edits survive a login that ends, and OIDC returns to them", async (
     const value = await addKey(page, "greeting");
     await page.getByLabel("Reason").fill("Be polite");
     await value.fill("hello");
+    await expect(button(page, "Submit for review")).toBeEnabled();
 
     // Tokens have a minute of clock tolerance, so this ends the login sooner than expiry could.
     await setAudience("another");
+    // Submits, unless the page has already noticed by itself.
+    await page.evaluate(() => document.querySelector<HTMLElement>("aside [type=submit]")?.click());
     await expect(page.getByText("Your login has expired")).toBeVisible();
     await setAudience(CLIENT_ID);
     await button(page, "Sign in with corp").click();

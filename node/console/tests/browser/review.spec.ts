@@ -100,6 +100,21 @@ test("a governance change is found and approved with the keyboard", async ({ nod
   await expect(region(page, "Roles").getByRole("row", { name: "dev/dan" })).toContainText("editor");
 });
 
+test("a publisher rolls back at once where the policy allows it", async ({ node, open }) => {
+  await node.createNamespace("/instant");
+  const { requestId } = await node.call<{ requestId: string }>("ada", "PUT", "/namespaces/instant:workflow", {
+    workflow: { rollback: "instant" },
+  });
+  await node.decide(requestId, "approve");
+  for (const size of [1, 2, 3]) await node.publish("/instant", { size });
+  const page = await open("bob", "/history/instant?key=size&from=1&to=3");
+  await expect(page.getByRole("deletion")).toHaveText("1");
+  await button(page, "Roll back to version 2").click();
+  await button(page, "Roll back now, without review").click();
+  await expect(page.getByRole("heading", { name: "Version 3 → 4" })).toBeVisible();
+  expect(await node.values("/instant")).toEqual({ size: 2 });
+});
+
 test("a closed channel says why, and gives the command", async ({ node, open }) => {
   await node.createNamespace("/closed");
   const { id } = await node.submit("/closed", { size: 1 });

@@ -24,6 +24,7 @@ function gateway(timeout: string, attempts: number, ...extra: string[]): object 
 
 export interface Samples {
   open: string;
+  warned: string;
   published: string;
   governance: string;
 }
@@ -43,7 +44,11 @@ export async function addSamples(node: DevNode): Promise<Samples> {
   const published = await node.publish("/payments", { "rate-limit": 100 }, "Double the rate limit");
   const rejected = await node.submit("/payments", { "log-level": "trace" }, "Trace every payment");
   await node.decide(rejected.id, "reject", "That would log card numbers.");
-  await node.submit("/search", { "synonyms.json": '{"tv": "television",}', shards: 12 }, "Reindex with synonyms");
+  const warned = await node.submit(
+    "/search",
+    { "synonyms.json": '{"tv": "television"', shards: 12 },
+    "Reindex with synonyms",
+  );
   const { requestId } = await node.call<{ requestId: string }>("ada", "PUT", "/namespaces/search:roles", {
     roles: { publisher: ["user:dev/dan"] },
   });
@@ -52,7 +57,7 @@ export async function addSamples(node: DevNode): Promise<Samples> {
     { gateway: gateway("4s", 5, "wallet"), "rate-limit": 1000 },
     "Prepare checkout for Black Friday",
   );
-  return { open: open.id, published: published.id, governance: requestId };
+  return { open: open.id, warned: warned.id, published: published.id, governance: requestId };
 }
 
 /** Shows each screen in turn, and calls `inspect` once it has loaded. */
@@ -65,12 +70,17 @@ export async function tour(page: Page, samples: Samples, inspect: (name: string)
   };
   await show("inbox", "/?view=all", "Initial values");
   await show("request", `/requests/${samples.open}`, "Your review");
+  await show("warning", `/requests/${samples.warned}`, "1 warning");
   await show("published", `/requests/${samples.published}`, "published version 2");
   await show("governance", `/requests/${samples.governance}`, "This loosens governance");
   await show("browse", "/browse/payments/eu", "vat-rate");
   await show("key", "/browse/payments/eu?key=currency", "Overrides the value of");
   await show("policy", "/browse/payments?tab=policy", "Schema of");
   await show("edit-empty", "/edit/payments", "drop a file here");
+  const file = { name: "app.yaml", mimeType: "text/yaml", buffer: Buffer.from("version: 1.10\nname: shop\n") };
+  await page.locator("input[type=file]").setInputFiles(file);
+  await show("import", undefined, "Line 1");
+  await page.keyboard.press("Escape");
   for (const key of ["stripe-key", "gateway", "region"]) await addKey(page, key);
   await (await addKey(page, "rate-limit")).fill("0");
   await show("edit", undefined, "less than");

@@ -25,7 +25,7 @@ export function BrowsePage({ namespace: path }: { namespace: string }): ReactNod
     <div className="with-tree">
       <NamespaceTree paths={query.data.map((each) => each.path)} current={path} />
       {namespace ? (
-        <Contents namespace={namespace} />
+        <Contents key={path} namespace={namespace} />
       ) : (
         <Empty title="Namespace not found">It does not exist, or you have no role in it.</Empty>
       )}

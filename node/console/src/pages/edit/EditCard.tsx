@@ -3,6 +3,7 @@ import { XIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 
 import type { ConfigSet, EffectiveValue, Violation } from "../../api/types";
+import { jsonError } from "../../api/writes";
 import { Label, NamespaceLink } from "../../components/page";
 import { Notice, Violations } from "../../components/states";
 import { Name, Visible } from "../../components/Visible";
@@ -104,10 +105,15 @@ export function EditCard(props: Props): ReactNode {
   );
 }
 
-function ValueInput({ edit, hint, violations, autoFocus, onChange }: Props): ReactNode {
+function ValueInput({ edit, live, hint, violations, autoFocus, onChange }: Props): ReactNode {
   const { key, format, text } = edit;
   const label = `Value of ${key}`;
-  if (format === "binary") return <p className="muted">{textOf(contentOf({ type: "binary", value: text }))}</p>;
+  if (format === "binary")
+    return (
+      <p className="muted">
+        {textOf(contentOf({ type: "binary", value: text }))}. To replace it, import a file as one key.
+      </p>
+    );
   if (edit.isSecret) {
     // A password field would drop the line breaks of a pasted certificate.
     return (
@@ -137,6 +143,14 @@ function ValueInput({ edit, hint, violations, autoFocus, onChange }: Props): Rea
         autoFocus={autoFocus}
         onChange={(value) => onChange({ text: value })}
       />
+      {!live && format === "text" && !jsonError(text) && (
+        <p className="row muted small">
+          This looks like JSON, but will be stored as text.
+          <Button size="compact-xs" variant="default" onClick={() => onChange({ format: "json" })}>
+            Store as JSON
+          </Button>
+        </p>
+      )}
       {named && <Choices edit={edit} choices={allowedChoices(named, format === "json")} onChange={onChange} />}
     </>
   );

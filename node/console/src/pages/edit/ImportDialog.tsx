@@ -2,24 +2,12 @@ import { Button, Modal, NativeSelect, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useId, useState } from "react";
 
-import { send } from "../../api/client";
+import { api, dataOf } from "../../api/client";
 import type { KeyChange, Schemas } from "../../api/types";
 import { Notice, Pending } from "../../components/states";
 import { Name, Visible } from "../../components/Visible";
 import { count } from "../../text";
 import { formatJson } from "../../values";
-
-interface Option {
-  name: string;
-  value?: string | null;
-  description: string;
-}
-
-interface Parsed {
-  format?: string | null;
-  changes: Schemas["KeyChangeBody"][];
-  messages: { severity: string; line?: number | null; key?: string | null; text: string; options?: Option[] }[];
-}
 
 const FORMATS = [
   { value: "", label: "Detect from the file" },
@@ -45,20 +33,29 @@ interface Props {
 /** The node parses the file, and says which option settles whatever is ambiguous. */
 export function ImportDialog({ file, onImport, onClose }: Props): ReactNode {
   const [options, setOptions] = useState<Record<string, string>>({});
-  const set = (name: string, value: string): void =>
-    setOptions(Object.fromEntries(Object.entries({ ...options, [name]: value }).filter(([, each]) => each !== "")));
+  const set = (name: string, value: string): void => setOptions({ ...options, [name]: value });
+  const isRaw = options.format === "raw";
+  const typed = isRaw ? "key" : "flatten";
+  const chosen = Object.entries(options).filter(([name]) => name !== "format" && name !== typed);
+  const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== ""));
   const query = useQuery({
-    queryKey: ["import", useId(), options],
+    queryKey: ["import", useId(), given],
     gcTime: 0,
     staleTime: Infinity,
-    queryFn: async () => {
-      const url = `/api/v1/parse?${new URLSearchParams({ fileName: file.name, ...options })}`;
-      const headers = { "Content-Type": "application/octet-stream" };
-      return (await (await send(new Request(url, { method: "POST", headers, body: file }))).json()) as Parsed;
-    },
+    queryFn: () =>
+      dataOf(
+        api.POST("/api/v1/parse", {
+          params: { query: { fileName: file.name, ...given } },
+          headers: { "Content-Type": "application/octet-stream" },
+          // The generated type of bytes is a string. The node needs the file's own, to detect their encoding.
+          body: "",
+          bodySerializer: () => file,
+        }),
+      ),
   });
   const changes = query.data?.changes ?? [];
-  const chosen = Object.entries(options).filter(([name]) => name !== "format" && name !== "flatten");
+  const all = query.data?.messages ?? [];
+  const messages = ["error", "warning", "note"].flatMap((level) => all.filter(({ severity }) => severity === level));
 
   return (
     <Modal opened onClose={onClose} size="lg" title={<Visible text={`Import ${file.name}`} />}>
@@ -71,23 +68,27 @@ export function ImportDialog({ file, onImport, onClose }: Props): ReactNode {
             onChange={(event) => set("format", event.target.value)}
           />
           <TextInput
-            label="Flatten nested members with"
-            placeholder="A separator, such as ."
-            value={options.flatten ?? ""}
-            onChange={(event) => set("flatten", event.target.value)}
+            label={isRaw ? "Key" : "Flatten nested members with"}
+            placeholder={isRaw ? file.name : "A separator, such as ."}
+            value={options[typed] ?? ""}
+            onChange={(event) => set(typed, event.target.value)}
           />
         </div>
         {chosen.length > 0 && (
           <div className="row">
             {chosen.map(([name, value]) => (
-              <Button key={name} size="xs" variant="default" onClick={() => set(name, "")}>
-                Undo {name}={value}
-              </Button>
+              <TextInput
+                key={name}
+                size="xs"
+                label={`Option ${name}`}
+                value={value}
+                onChange={(event) => set(name, event.target.value)}
+              />
             ))}
           </div>
         )}
         {!query.data && <Pending query={query} />}
-        {query.data?.messages.map(({ severity, line, key, text, options: offered = [] }, index) => (
+        {messages.map(({ severity, line, key, text, options: offered }, index) => (
           <Notice key={index} tone={TONES[severity] ?? "info"}>
             <p>
               {line != null && `Line ${line}: `}
@@ -124,7 +125,13 @@ export function ImportDialog({ file, onImport, onClose }: Props): ReactNode {
   );
 }
 
-function OptionChoice({ option, onChoose }: { option: Option; onChoose: (value: string) => void }): ReactNode {
+function OptionChoice({
+  option,
+  onChoose,
+}: {
+  option: Schemas["ParseOptionView"];
+  onChoose: (value: string) => void;
+}): ReactNode {
   const [typed, setTyped] = useState("");
   return (
     <span className="row">
@@ -143,7 +150,8 @@ function OptionChoice({ option, onChoose }: { option: Option; onChoose: (value: 
         disabled={!(option.value ?? typed)}
         onClick={() => onChoose(option.value ?? typed)}
       >
-        {option.description}
+        {option.description.replace(/^./, (letter) => letter.toUpperCase())}
+        {option.name === "document" && option.value && ` (${option.value})`}
       </Button>
     </span>
   );

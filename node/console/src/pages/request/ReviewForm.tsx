@@ -4,7 +4,7 @@ import { CheckIcon } from "@primer/octicons-react";
 import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 
-import { queryClient } from "../../api/queries";
+import { queryClient, useNamespace } from "../../api/queries";
 import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
 import { decide } from "../../api/writes";
 import { useLogin } from "../../auth/login";
@@ -17,6 +17,7 @@ import { Visible } from "../../components/Visible";
 /** The node says which actions it would refuse this login, and why. Nothing is decided here. */
 export function ReviewForm({ request }: { request: PublishRequest }): ReactNode {
   const { config, me } = useLogin();
+  const workflow = useNamespace(request.namespace)?.effective?.workflow;
   const [comment, setComment] = useSessionStorage({
     key: `confman.comment ${me.principal} ${request.id}`,
     defaultValue: "",
@@ -80,6 +81,9 @@ export function ReviewForm({ request }: { request: PublishRequest }): ReactNode 
           </Button>
         )}
       </div>
+      {main === "approve" && !request.governance && workflow && workflow.publish !== "manual" && (
+        <p className="muted small">The change goes live with the last approval.</p>
+      )}
     </section>
   );
 }
