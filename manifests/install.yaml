@@ -55,24 +55,24 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: 'A config namespace: a path in a Confman cluster, who holds which role there, and what a change needs.'
+        description: 'A config namespace: a path in a Confman cluster, with its roles, approval workflow, schema, webhooks and ConfigMap projections.'
         properties:
           spec:
-            description: A config namespace.
+            description: The desired state of a config namespace.
             properties:
               clusterRef:
                 description: The `ConfmanCluster`. Immutable.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfmanCluster`.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                     type: string
                   namespace:
                     description: |-
-                      Its Kubernetes namespace; that of the object when not given. Another one must have delegated the path to the object's:
-                      `spec.delegations` of the cluster.
+                      Kubernetes namespace of the `ConfmanCluster`. A cluster in another namespace must list this one in
+                      `spec.delegations`. Default: this object's namespace.
                     maxLength: 63
                     minLength: 1
                     nullable: true
@@ -85,34 +85,38 @@ spec:
                 - message: clusterRef is immutable
                   rule: self == oldSelf
               deletionPolicy:
-                description: What goes with an object.
+                description: |-
+                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
+                  config namespace if it is empty. Published values are never deleted. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete
                 nullable: true
                 type: string
               description:
-                description: 'What it is for: at most 2048 bytes.'
+                description: 'Free-form description: at most 2048 bytes.'
                 maxLength: 2048
                 nullable: true
                 type: string
               displayName:
-                description: 'A name for people: at most 128 bytes.'
+                description: 'Human-readable name: at most 128 bytes.'
                 maxLength: 128
                 nullable: true
                 type: string
               historyRetention:
-                description: How long superseded versions stay; the parent's when not given, else for ever.
+                description: |-
+                  Retention of old versions. A version is deleted only when it exceeds both limits. Default: inherited from the
+                  parent, else keep all.
                 nullable: true
                 properties:
                   days:
-                    description: Days that a version stays at least.
+                    description: Minimum number of days to retain a version.
                     format: int32
                     maximum: 36500.0
                     minimum: 0.0
                     type: integer
                   versions:
-                    description: 'Versions of a key that stay at least: 2 or more.'
+                    description: 'Minimum number of versions to retain per key: 2 or more.'
                     format: int32
                     maximum: 1000000.0
                     minimum: 2.0
@@ -123,7 +127,9 @@ spec:
                 type: object
               inherit:
                 default: true
-                description: Whether roles, schemas and values of the ancestors also hold here. Their workflow holds either way. Default true.
+                description: |-
+                  Whether the namespace inherits roles, schemas and values from its ancestors. Their workflow applies either way.
+                  Default: true.
                 type: boolean
               owner:
                 description: 'Contact of the owning team: at most 256 bytes.'
@@ -140,18 +146,20 @@ spec:
                 - message: path is immutable
                   rule: self == oldSelf
               projections:
-                description: '`ConfigMap`s that always hold the published values: at most 16.'
+                description: '`ConfigMap`s that the operator keeps in sync with the published values: at most 16.'
                 items:
-                  description: A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/guides/projections.md`.
+                  description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
-                      description: Its name. One that somebody else has made is left alone.
+                      description: Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                       type: string
                     dialect:
-                      description: Who reads a dotenv file.
+                      description: |-
+                        The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
+                        Default: `sh`.
                       enum:
                       - sh
                       - docker
@@ -159,18 +167,20 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'True: also what the namespace inherits. Own keys only when not given.'
+                      description: 'Include inherited values. Default: false.'
                       nullable: true
                       type: boolean
                     fileName:
-                      description: 'Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.'
+                      description: |-
+                        Name of the file, for all formats but `keys`. Default: `config.json`, `config.yaml`, `config.env` or
+                        `config.properties`.
                       maxLength: 253
                       minLength: 1
                       nullable: true
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
                       type: string
                     format:
-                      description: '`keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.'
+                      description: '`keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
                       enum:
                       - keys
                       - json
@@ -193,11 +203,13 @@ spec:
                 - configMapName
                 x-kubernetes-list-type: map
               roles:
-                description: 'Who holds which role, as subjects: `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME` or `key:NAME`.'
+                description: |-
+                  Role assignments: at most 256 subjects in all, each `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME`
+                  or `key:NAME`.
                 nullable: true
                 properties:
                   admin:
-                    description: Also change roles and workflow.
+                    description: Subjects that can read, submit, review, and change roles and workflow.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -206,7 +218,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   editor:
-                    description: Also submit changes.
+                    description: Subjects that can read, and submit changes.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -215,7 +227,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   publisher:
-                    description: Also approve and reject changes of others.
+                    description: Subjects that can read, submit, and approve or reject other people's changes.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -224,7 +236,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   viewer:
-                    description: Read published values.
+                    description: Subjects that can read published values.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -234,20 +246,24 @@ spec:
                     x-kubernetes-list-type: set
                 type: object
               schema:
-                description: What values must look like, beside what the schemas of the ancestors ask for.
+                description: |-
+                  JSON Schema that validates the values, in addition to the ancestors' schemas. Set exactly one of `inline`, `ref`
+                  and `configMapRef`; see `docs/guides/schemas.md`.
                 nullable: true
                 properties:
                   configMapRef:
-                    description: A schema that is kept in a `ConfigMap` beside this object.
+                    description: |-
+                      A schema in a `ConfigMap` in the same Kubernetes namespace, pinned by its digest: an edit takes effect only with
+                      a new digest.
                     nullable: true
                     properties:
                       digest:
-                        description: 'What `sha256sum` says of the text: `sha256:` and 64 hex digits.'
+                        description: 'SHA-256 of the entry, as from `sha256sum`: `sha256:` and 64 hex digits.'
                         maxLength: 71
                         pattern: ^sha256:[0-9a-f]{64}$
                         type: string
                       key:
-                        description: Its entry, JSON text of at most 1 MiB, such as `schema.json`.
+                        description: Key of the entry, such as `schema.json`, with JSON text of at most 1 MiB.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[-._a-zA-Z0-9]+$
@@ -264,7 +280,7 @@ spec:
                     - name
                     type: object
                   inline:
-                    description: 'The schema itself as JSON text: at most 262144 bytes.'
+                    description: 'The schema as JSON text: at most 262144 bytes.'
                     maxLength: 262144
                     minLength: 2
                     nullable: true
@@ -274,12 +290,12 @@ spec:
                     nullable: true
                     properties:
                       path:
-                        description: 'Its path, such as `/teams/payments`: what is behind `/api/v1/schemas`.'
+                        description: Path of the schema under `/api/v1/schemas`, such as `/teams/payments`.
                         maxLength: 512
                         minLength: 1
                         type: string
                       revision:
-                        description: 'Its revision: 1, 2, 3 and so on.'
+                        description: Revision number, from 1.
                         format: int64
                         minimum: 1.0
                         type: integer
@@ -292,14 +308,14 @@ spec:
                 - message: give exactly one of inline, ref and configMapRef
                   rule: '[has(self.inline), has(self.ref), has(self.configMapRef)].filter(given, given).size() == 1'
               webhooks:
-                description: 'Who is told what happens here: at most 16.'
+                description: 'Webhooks that receive the namespace''s events: at most 16.'
                 items:
-                  description: Where events of a namespace are sent; see `docs/guides/webhooks.md`.
+                  description: A receiver of the namespace's events; see `docs/guides/webhooks.md`.
                   properties:
                     events:
-                      description: What is sent; everything when not given.
+                      description: 'Event types to send. Default: all.'
                       items:
-                        description: What is told.
+                        description: An event type.
                         enum:
                         - submitted
                         - approved
@@ -312,7 +328,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     format:
-                      description: How a message is written.
+                      description: 'Payload format: `generic` (Confman''s JSON), `slack` or `teams`. Default: `generic`.'
                       enum:
                       - generic
                       - slack
@@ -324,24 +340,27 @@ spec:
                         maxLength: 1024
                         minLength: 1
                         type: string
-                      description: 'Further headers of each message: at most 16. `{secret}` in a value stands for the token in the Secret.'
+                      description: 'Extra HTTP headers: at most 16. `{secret}` in a value is replaced by the Secret''s `token`.'
                       maxProperties: 16
                       type: object
                     name:
-                      description: Its name, unique in the namespace.
+                      description: Name of the webhook, unique in the namespace.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-z0-9-]+$
                       type: string
                     recursive:
-                      description: 'True: also for the namespaces below.'
+                      description: 'Also send the events of descendant namespaces. Default: false.'
                       nullable: true
                       type: boolean
                     secretRef:
-                      description: 'What messages are signed with: a Secret in the same Kubernetes namespace with the label `confman.io/use: webhook`.'
+                      description: |-
+                        Secret in the same Kubernetes namespace, labelled `confman.io/use: webhook`. Its entries are `key` (one to four
+                        signing keys, each a line of `whsec_` and base64), `namespace` (the path that may use it, with its descendants)
+                        and, for `{secret}`, `token`.
                       properties:
                         name:
-                          description: Its name.
+                          description: Name of the Secret.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -350,7 +369,7 @@ spec:
                       - name
                       type: object
                     url:
-                      description: An https URL of a public address; `{secret}` in its path or query stands for the token in the Secret.
+                      description: An https URL with a public address. `{secret}` in its path or query is replaced by the Secret's `token`.
                       maxLength: 2048
                       minLength: 1
                       type: string
@@ -365,13 +384,15 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               workflow:
-                description: What a change needs; the parent's when not given.
+                description: 'Approval rules for changes; see `docs/concepts/approvals.md`. Default: inherited from the parent.'
                 nullable: true
                 properties:
                   channels:
-                    description: 'Where people may ask and review: `kubernetes`, `http` or both. As in the parent when not given, else where the namespace is managed.'
+                    description: |-
+                      Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
+                      which the namespace is managed.
                     items:
-                      description: Where people ask and review.
+                      description: A channel for requests and reviews.
                       enum:
                       - kubernetes
                       - http
@@ -380,7 +401,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   maxKeysPerRequest:
-                    description: 'Most keys that one request may change; 1 forbids change sets. Default: as in the parent, else 2000.'
+                    description: 'Maximum number of keys that one request can change; 1 forbids change sets. Default: inherited, else 2000.'
                     format: int32
                     maximum: 2000.0
                     minimum: 1.0
@@ -388,13 +409,15 @@ spec:
                     type: integer
                   minApprovers:
                     default: 1
-                    description: 'Distinct people, other than the requester, who must approve: 1 to 16. Default 1.'
+                    description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
                     format: int32
                     maximum: 16.0
                     minimum: 1.0
                     type: integer
                   publish:
-                    description: Who publishes what is approved.
+                    description: |-
+                      `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
+                      `automatic`.
                     enum:
                     - automatic
                     - manual
@@ -402,17 +425,23 @@ spec:
                     type: string
                   requireApproval:
                     default: true
-                    description: False lets publishers write directly over HTTP; such writes are audited as unreviewed. Default true.
+                    description: |-
+                      Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+                      unreviewed. Default: true.
                     type: boolean
                   rollback:
-                    description: How a rollback is done.
+                    description: |-
+                      `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
+                      else `reviewed`.
                     enum:
                     - instant
                     - reviewed
                     nullable: true
                     type: string
                   warnings:
-                    description: What a warning about a change does.
+                    description: |-
+                      `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
+                      else `warn`.
                     enum:
                     - warn
                     - deny
@@ -426,17 +455,19 @@ spec:
           status:
             default:
               reviews: []
-            description: What the operator sees of a config namespace.
+            description: The observed state of a config namespace.
             properties:
               clusterId:
-                description: 'Identity of the cluster that it is declared in: a cluster made anew knows nothing of it.'
+                description: |-
+                  ID of the cluster in which the namespace was created. A recreated cluster has another ID and does not contain
+                  it.
                 maxLength: 64
                 nullable: true
                 type: string
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled`, and where there is something to say `GovernancePending`,
-                  `Projected`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `SchemaValid`,
+                  `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -475,7 +506,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               governance:
-                description: Looser governance that waits for others to agree; what was in force still is.
+                description: A change that loosens governance and awaits approval. The previous settings stay in effect.
                 nullable: true
                 properties:
                   acceptedReviews:
@@ -485,26 +516,26 @@ spec:
                     maxProperties: 64
                     type: object
                   approvedBy:
-                    description: Who has agreed so far.
+                    description: Who has approved so far.
                     items:
                       maxLength: 600
                       type: string
                     maxItems: 32
                     type: array
                   digest:
-                    description: What a review binds to.
+                    description: Digest of the change. A review must give it as `reviewedDigest`.
                     maxLength: 71
                     type: string
                   loosens:
-                    description: What it loosens, in a line.
+                    description: One-line summary of what it loosens.
                     maxLength: 1024
                     type: string
                   requestId:
-                    description: The publish request in the cluster that decides about it.
+                    description: ID of the publish request for this change.
                     maxLength: 64
                     type: string
                   requestedBy:
-                    description: Who asked.
+                    description: Who submitted the change.
                     maxLength: 600
                     type: string
                 required:
@@ -514,38 +545,40 @@ spec:
                 - requestedBy
                 type: object
               governanceStamp:
-                description: Digest of the governance stamp in force.
+                description: Digest of the stamp (signed attestation) of the governance in effect.
                 maxLength: 71
                 nullable: true
                 type: string
               keys:
-                description: Keys with a published value, counted up to 10000.
+                description: Number of keys with a published value, capped at 10000.
                 format: int64
                 nullable: true
                 type: integer
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: The `metadata.generation` that this status describes.
                 format: int64
                 nullable: true
                 type: integer
               pendingRequests:
-                description: Publish requests that are not decided, also those made over HTTP; counted up to 10000.
+                description: Number of open publish requests, including those submitted over HTTP; capped at 10000.
                 format: int64
                 nullable: true
                 type: integer
               projections:
-                description: 'The projections in force: those of the last spec that the cluster did not refuse.'
+                description: 'The projections in effect: those of the last spec that the nodes did not reject.'
                 items:
-                  description: A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/guides/projections.md`.
+                  description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
-                      description: Its name. One that somebody else has made is left alone.
+                      description: Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                       type: string
                     dialect:
-                      description: Who reads a dotenv file.
+                      description: |-
+                        The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
+                        Default: `sh`.
                       enum:
                       - sh
                       - docker
@@ -553,18 +586,20 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'True: also what the namespace inherits. Own keys only when not given.'
+                      description: 'Include inherited values. Default: false.'
                       nullable: true
                       type: boolean
                     fileName:
-                      description: 'Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.'
+                      description: |-
+                        Name of the file, for all formats but `keys`. Default: `config.json`, `config.yaml`, `config.env` or
+                        `config.properties`.
                       maxLength: 253
                       minLength: 1
                       nullable: true
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
                       type: string
                     format:
-                      description: '`keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.'
+                      description: '`keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
                       enum:
                       - keys
                       - json
@@ -584,29 +619,29 @@ spec:
                 maxItems: 16
                 type: array
               refusedReviews:
-                description: Reviews that the cluster refused, with the reason.
+                description: Reviews that the nodes refused, with the reason.
                 items:
-                  description: A review that the cluster refused.
+                  description: A review that the nodes refused.
                   properties:
                     decision:
-                      description: What they decided.
+                      description: The decision that was refused.
                       maxLength: 32
                       type: string
                     message:
-                      description: The rule in words.
+                      description: Human-readable explanation.
                       maxLength: 1024
                       type: string
                     reason:
-                      description: Name of the rule that said no, such as `SelfApproval`.
+                      description: Machine-readable reason, such as `SelfApproval`.
                       maxLength: 64
                       type: string
                     reviewedAt:
-                      description: 'Time of the review''s stamp: tells a review that is given again from the one before.'
+                      description: Time of the review's stamp, which distinguishes a repeated review from the earlier one.
                       maxLength: 32
                       nullable: true
                       type: string
                     reviewer:
-                      description: Who.
+                      description: The reviewer's user name.
                       maxLength: 256
                       type: string
                   required:
@@ -622,17 +657,19 @@ spec:
                 x-kubernetes-list-type: map
               reviews:
                 default: []
-                description: 'The inbox: each admin who agrees to `governance` or not adds one entry, in their own name.'
+                description: Reviews of `governance`. Each admin approves or rejects it by adding one entry in their own name.
                 items:
                   description: One person's review.
                   properties:
                     comment:
-                      description: 'Why: at most 2048 bytes.'
+                      description: 'Review comment: at most 2048 bytes.'
                       maxLength: 2048
                       nullable: true
                       type: string
                     decision:
-                      description: '`Approve`, `Reject`, `Publish` what is approved where the namespace waits for that, or by the requester `Withdraw`.'
+                      description: |-
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
+                        only).
                       enum:
                       - Approve
                       - Reject
@@ -640,21 +677,21 @@ spec:
                       - Withdraw
                       type: string
                     reviewedDigest:
-                      description: '`status.digest` of what was reviewed.'
+                      description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
                       maxLength: 71
                       minLength: 1
                       type: string
                     reviewer:
-                      description: Own user name.
+                      description: The reviewer's own Kubernetes user name.
                       maxLength: 256
                       minLength: 1
                       type: string
                     stamp:
-                      description: Written by admission only.
+                      description: Attestation of the reviewer's identity and of this review. Written by admission only.
                       nullable: true
                       properties:
                         clusterId:
-                          description: The cluster it is for.
+                          description: ID of the cluster that the stamp is valid for.
                           maxLength: 64
                           type: string
                         groups:
@@ -665,7 +702,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: The key that signed.
+                          description: ID of the stamp key.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -673,7 +710,7 @@ spec:
                           maxLength: 64
                           type: string
                         requester:
-                          description: Its requester.
+                          description: Requester of the reviewed change.
                           maxLength: 256
                           type: string
                         signature:
@@ -681,11 +718,11 @@ spec:
                           maxLength: 88
                           type: string
                         time:
-                          description: When.
+                          description: Time of the review.
                           maxLength: 32
                           type: string
                         uid:
-                          description: User id, where there is one.
+                          description: User UID, if any.
                           maxLength: 256
                           nullable: true
                           type: string
@@ -719,7 +756,9 @@ spec:
                 nullable: true
                 type: integer
               signedGovernanceStamp:
-                description: Digest of the signed stamp in force, if the annotation holds its MAC. The next stamp names it as its predecessor.
+                description: |-
+                  Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
+                  predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -780,19 +819,19 @@ spec:
         description: The desired values of up to 2000 keys of a config namespace. Each edit creates one PublishRequest, which others approve.
         properties:
           spec:
-            description: Desired values.
+            description: The desired values.
             properties:
               binaryValues:
                 additionalProperties:
                   type: string
-                description: Key to bytes in base64.
+                description: Map of key to bytes in base64.
                 type: object
               edit:
                 description: The last edit of the values. Written by admission only.
                 nullable: true
                 properties:
                   contributors:
-                    description: '`spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They may not approve.'
+                    description: '`spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They cannot approve.'
                     items:
                       type: string
                     type: array
@@ -806,11 +845,11 @@ spec:
                     nullable: true
                     type: string
                   requestedBy:
-                    description: Who made it.
+                    description: Who made the edit.
                     properties:
                       clusterId:
                         default: ''
-                        description: The cluster it is for.
+                        description: ID of the cluster that the stamp is valid for.
                         maxLength: 64
                         type: string
                       groups:
@@ -822,12 +861,12 @@ spec:
                         type: array
                       keyId:
                         default: ''
-                        description: The key that signed.
+                        description: ID of the stamp key.
                         maxLength: 64
                         type: string
                       nonce:
                         default: ''
-                        description: 'Makes it usable once: 32 hex digits.'
+                        description: 'Nonce that prevents replay: 32 hex digits.'
                         maxLength: 32
                         type: string
                       signature:
@@ -842,11 +881,11 @@ spec:
                         type: string
                       time:
                         default: ''
-                        description: When.
+                        description: Time of submission.
                         maxLength: 32
                         type: string
                       uid:
-                        description: User id, where there is one.
+                        description: User UID, if any.
                         maxLength: 256
                         nullable: true
                         type: string
@@ -864,13 +903,13 @@ spec:
               jsonValues:
                 additionalProperties:
                   type: string
-                description: 'Key to JSON text, for what Kubernetes would alter in `values`: `null` and very large numbers.'
+                description: 'Map of key to JSON text, for what Kubernetes would alter in `values`: `null` and very large numbers.'
                 type: object
               namespaceRef:
-                description: The `ConfigNamespace` in the same Kubernetes namespace.
+                description: The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfigNamespace`.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -879,7 +918,7 @@ spec:
                 - name
                 type: object
               onBehalfOf:
-                description: User names of the authors of the last edit; they may not approve it. Adding one replaces an open request.
+                description: User names of the authors of the last edit, who cannot approve it. Adding one replaces an open request.
                 items:
                   maxLength: 256
                   minLength: 1
@@ -890,17 +929,17 @@ spec:
                 description: 'Also request the deletion of keys that this object has published and no longer lists. Default: false.'
                 type: boolean
               reason:
-                description: 'Why the values were last edited: at most 2048 bytes. Changing only this creates no request.'
+                description: 'Reason for the last edit: at most 2048 bytes. Changing only this creates no request.'
                 maxLength: 2048
                 nullable: true
                 type: string
               secretRefs:
                 additionalProperties:
                   type: string
-                description: Key to the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`.
+                description: Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
                 type: object
               values:
-                description: Key to any JSON value without `null`. All values together may have 1 MiB, each 128 KiB.
+                description: Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -953,12 +992,12 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               driftedKeys:
-                description: The keys whose live value was changed from elsewhere.
+                description: The keys whose live value was changed outside this `ConfigSet`.
                 items:
                   type: string
                 type: array
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: The `metadata.generation` that this status describes.
                 format: int64
                 nullable: true
                 type: integer
@@ -976,7 +1015,7 @@ spec:
                 nullable: true
                 type: string
               requestState:
-                description: Its last known state.
+                description: Last known state of that request.
                 nullable: true
                 type: string
               warnings:
@@ -1059,28 +1098,29 @@ spec:
         description: 'A cluster of Confman nodes: a StatefulSet that replicates configuration with Raft.'
         properties:
           spec:
-            description: A cluster of Confman nodes.
+            description: The desired state of a cluster.
             properties:
               adoptClusterId:
                 description: |-
-                  Id of the cluster whose Secrets and volumes a deleted object of this name has left: this one goes on with it, with all that it
-                  has. `rootAdmins`, `defaults` and `identity` are as they were. It stays in the spec, and cannot be changed once the cluster works.
+                  ID of a deleted cluster of this name whose retained Secrets and volumes this one adopts, with all data. The
+                  stored `rootAdmins`, `defaults` and `identity` stay in effect. Keep it in the spec; it is immutable once the
+                  cluster runs.
                 maxLength: 64
                 nullable: true
                 pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-[0-9]+)?$
                 type: string
               auth:
-                description: Who may call the nodes over HTTP.
+                description: API keys and `ServiceAccount` token verification for the HTTP API.
                 nullable: true
                 properties:
                   apiKeysSecretRef:
                     description: |-
-                      Secret with one entry an API key: its name, and `sha256:<hex>` of its text (`confman-node keys`). `NAME-api-keys`, if there is
-                      one, when not given.
+                      Secret with one entry per API key: the key's name, and `sha256:HEX` of its text (`confman-node keys`). Default:
+                      `CLUSTER-api-keys`, if it exists.
                     nullable: true
                     properties:
                       name:
-                        description: Its name.
+                        description: Name of the Secret, in the same Kubernetes namespace.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -1088,7 +1128,10 @@ spec:
                     - name
                     type: object
                   serviceAccountKeyDiscovery:
-                    description: Which issuer of `ServiceAccount` tokens nodes ask about unknown signing keys.
+                    description: |-
+                      Whether nodes use OIDC discovery for `ServiceAccount` signing keys that the operator has not yet delivered.
+                      `Auto`: only from issuers hosted by EKS, GKE and AKS. `Always`: from any issuer with a publicly trusted
+                      certificate; whoever controls its URL can sign tokens. `Never`: from none. Default: `Auto`.
                     enum:
                     - Auto
                     - Always
@@ -1097,14 +1140,14 @@ spec:
                     type: string
                 type: object
               backup:
-                description: Backups, by a schedule; none are taken when not given.
+                description: 'Scheduled backups, taken by the leader; see `docs/operations/backup-and-recovery.md`. Default: no backups.'
                 nullable: true
                 properties:
                   destination:
-                    description: Where they go.
+                    description: Bucket or shared volume that stores the backups.
                     properties:
                       claimName:
-                        description: '`PersistentVolumeClaim` (`ReadWriteMany`) that is mounted at the folder of the url.'
+                        description: '`PersistentVolumeClaim` (`ReadWriteMany`) that every node mounts at the directory of a `file:` URL.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -1117,7 +1160,7 @@ spec:
                         nullable: true
                         properties:
                           name:
-                            description: Its name.
+                            description: Name of the Secret, in the same Kubernetes namespace.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -1126,8 +1169,8 @@ spec:
                         type: object
                       url:
                         description: |-
-                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///FOLDER`
-                          with `claimName`.
+                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
+                          `file:///DIRECTORY` with `claimName`.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -1143,14 +1186,14 @@ spec:
                       rule: has(self.credentialsSecretRef) || !self.url.matches('^az://[^@/]*(/.*)?$')
                   intervalSeconds:
                     default: 86400
-                    description: Seconds between two backups; 0 takes them on demand only. Default a day.
+                    description: 'Seconds between backups; 0 means on demand only. Default: 86400 (daily).'
                     format: int64
                     maximum: 31536000.0
                     minimum: 0.0
                     type: integer
                   keep:
                     default: 7
-                    description: 'How many are kept: 1 to 1000. Default 7.'
+                    description: 'Number of backups to retain: 1 to 1000. Default: 7.'
                     format: int32
                     maximum: 1000.0
                     minimum: 1.0
@@ -1159,21 +1202,21 @@ spec:
                 - destination
                 type: object
               defaults:
-                description: What holds where nothing else is said.
+                description: Initial workflow and history retention of `/`. Immutable after bootstrap.
                 nullable: true
                 properties:
                   historyRetention:
-                    description: How long superseded versions stay where no namespace says it; for ever when not given.
+                    description: 'Retention of old versions in namespaces that set none. Default: keep all.'
                     nullable: true
                     properties:
                       days:
-                        description: Days that a version stays at least.
+                        description: Minimum number of days to retain a version.
                         format: int32
                         maximum: 36500.0
                         minimum: 0.0
                         type: integer
                       versions:
-                        description: 'Versions of a key that stay at least: 2 or more.'
+                        description: 'Minimum number of versions to retain per key: 2 or more.'
                         format: int32
                         maximum: 1000000.0
                         minimum: 2.0
@@ -1183,13 +1226,15 @@ spec:
                     - versions
                     type: object
                   workflow:
-                    description: Floor of every namespace's workflow; approval by one other person when not given.
+                    description: 'Workflow of `/`; no namespace can have a looser one. Default: one approval by another person.'
                     nullable: true
                     properties:
                       channels:
-                        description: 'Where people may ask and review: `kubernetes`, `http` or both. As in the parent when not given, else where the namespace is managed.'
+                        description: |-
+                          Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
+                          which the namespace is managed.
                         items:
-                          description: Where people ask and review.
+                          description: A channel for requests and reviews.
                           enum:
                           - kubernetes
                           - http
@@ -1198,7 +1243,7 @@ spec:
                         type: array
                         x-kubernetes-list-type: set
                       maxKeysPerRequest:
-                        description: 'Most keys that one request may change; 1 forbids change sets. Default: as in the parent, else 2000.'
+                        description: 'Maximum number of keys that one request can change; 1 forbids change sets. Default: inherited, else 2000.'
                         format: int32
                         maximum: 2000.0
                         minimum: 1.0
@@ -1206,13 +1251,15 @@ spec:
                         type: integer
                       minApprovers:
                         default: 1
-                        description: 'Distinct people, other than the requester, who must approve: 1 to 16. Default 1.'
+                        description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
                         format: int32
                         maximum: 16.0
                         minimum: 1.0
                         type: integer
                       publish:
-                        description: Who publishes what is approved.
+                        description: |-
+                          `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
+                          `automatic`.
                         enum:
                         - automatic
                         - manual
@@ -1220,17 +1267,23 @@ spec:
                         type: string
                       requireApproval:
                         default: true
-                        description: False lets publishers write directly over HTTP; such writes are audited as unreviewed. Default true.
+                        description: |-
+                          Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+                          unreviewed. Default: true.
                         type: boolean
                       rollback:
-                        description: How a rollback is done.
+                        description: |-
+                          `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
+                          else `reviewed`.
                         enum:
                         - instant
                         - reviewed
                         nullable: true
                         type: string
                       warnings:
-                        description: What a warning about a change does.
+                        description: |-
+                          `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
+                          else `warn`.
                         enum:
                         - warn
                         - deny
@@ -1240,10 +1293,11 @@ spec:
                 type: object
               delegations:
                 description: |-
-                  Which other Kubernetes namespaces may declare which config namespaces: at most 256; without an entry only this one may.
-                  Once the cluster exists, a change counts in the name of an admin of `/`, and waits for another where something is added.
+                  Which other Kubernetes namespaces may manage which config namespaces: at most 256. After bootstrap, only a root
+                  admin can change the list, and an addition needs another root admin's approval. Default: only the cluster's own
+                  Kubernetes namespace.
                 items:
-                  description: What objects of another Kubernetes namespace may declare.
+                  description: The config namespaces that another Kubernetes namespace may manage.
                   properties:
                     kubernetesNamespace:
                       description: The Kubernetes namespace.
@@ -1251,7 +1305,7 @@ spec:
                       minLength: 1
                       type: string
                     paths:
-                      description: 'Paths of config namespaces, such as `/teams/payments`; what is below them may be declared as well: 1 to 64.'
+                      description: 'Paths of config namespaces, such as `/teams/payments`, each with its descendants: 1 to 64.'
                       items:
                         maxLength: 512
                         minLength: 1
@@ -1271,12 +1325,12 @@ spec:
                 x-kubernetes-list-type: map
               encryptionKeySecretRef:
                 description: |-
-                  Secret whose entry `keys` has the keys that seal secret values: lines of `NAME:BASE64` of 32 random bytes, the first seals,
-                  all open. Without it, values that have to be sealed are refused.
+                  Secret with the encryption keys for secret values. Its `keys` entry has `NAME:BASE64` lines of 32 random bytes;
+                  the first encrypts and all decrypt. Without it, nodes reject values that need encryption.
                 nullable: true
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the Secret, in the same Kubernetes namespace.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -1285,19 +1339,19 @@ spec:
                 type: object
               identity:
                 description: |-
-                  What can authenticate people and workloads. Once the cluster exists, a change counts in the name of an admin of `/`, and
-                  waits for another.
+                  Authentication of people and workloads: OIDC issuers, client certificates and identity rules. After bootstrap,
+                  only a root admin can change it, with another root admin's approval.
                 nullable: true
                 properties:
                   aliases:
                     additionalProperties:
                       type: string
-                    description: 'Login to person, as subjects: who logs in as the first is the second.'
+                    description: Map of login to person, both as subjects, so that several logins count as one person.
                     maxProperties: 256
                     type: object
                   anonymousReads:
                     default: false
-                    description: Whether callers without a credential may read, by the roles of `user:anonymous/anonymous`.
+                    description: 'Lets unauthenticated callers read, with the roles of `user:anonymous/anonymous`. Default: false.'
                     type: boolean
                   awsRoles:
                     description: |-
@@ -1310,15 +1364,16 @@ spec:
                     maxItems: 64
                     type: array
                   clientCaPem:
-                    description: CA certificates, as PEM, whose client certificates log people in, in the realm `mtls`.
+                    description: PEM CA certificates that verify people's client certificates (mutual TLS), in the realm `mtls`.
                     maxLength: 65536
                     minLength: 1
                     nullable: true
                     type: string
                   groups:
                     description: |-
-                      Which groups of Kubernetes users count, as subjects in which `*` stands for any text, such as `group:payments-*`: at most 64
-                      patterns. A user in more than 200 matching groups (64 at cluster version 1) cannot submit or review. All but `system:*` when not given.
+                      Which Kubernetes groups Confman considers, as up to 64 patterns such as `group:payments-*`; `*` matches any
+                      text. A user in more than 200 matching groups (64 at cluster version 1) cannot submit or review. Default: all
+                      but `system:*`.
                     items:
                       maxLength: 256
                       minLength: 1
@@ -1327,7 +1382,9 @@ spec:
                     maxItems: 64
                     type: array
                   humans:
-                    description: Which users are people; everybody whom Kubernetes does not use itself when not given.
+                    description: |-
+                      Which users count as people; only people can approve. Default: all but known machine and shared admin names, as
+                      `preset` defines them.
                     nullable: true
                     properties:
                       exclude:
@@ -1341,8 +1398,8 @@ spec:
                         type: array
                       include:
                         description: |-
-                          Up to 64 `user:` patterns, or `group:` patterns whose members are all people. Default: `user:*`. Bare IDs need a group or a
-                          pattern more specific than `user:*` and `user:REALM/*`.
+                          Up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*` matches any text. Bare IDs
+                          need a group or a pattern more specific than `user:*` and `user:REALM/*`. Default: `user:*`.
                         items:
                           maxLength: 256
                           minLength: 1
@@ -1352,12 +1409,14 @@ spec:
                         type: array
                     type: object
                   issuers:
-                    description: 'Issuers of bearer tokens (`OpenID` Connect), each of another URL and realm: at most 16.'
+                    description: |-
+                      OIDC issuers of JWT bearer tokens, each with a unique URL and realm: at most 16. See
+                      `docs/security/authentication.md`.
                     items:
-                      description: One issuer of bearer tokens.
+                      description: An OIDC issuer.
                       properties:
                         algorithms:
-                          description: Accepted signatures; RS256 and ES256 when not given.
+                          description: 'Accepted JWT signature algorithms. Default: `RS256` and `ES256`.'
                           items:
                             maxLength: 8
                             minLength: 1
@@ -1365,7 +1424,7 @@ spec:
                           maxItems: 9
                           type: array
                         audiences:
-                          description: 'A token must name one of these as `aud`: 1 to 16.'
+                          description: 'Accepted values of the `aud` claim: 1 to 16.'
                           items:
                             maxLength: 256
                             minLength: 1
@@ -1374,13 +1433,15 @@ spec:
                           minItems: 1
                           type: array
                         caPem:
-                          description: CA certificates, as PEM, for fetching the keys; the usual public ones when not given.
+                          description: 'PEM CA certificates to trust when fetching the signing keys. Default: public CAs.'
                           maxLength: 65536
                           minLength: 1
                           nullable: true
                           type: string
                         console:
-                          description: Offers this issuer as a login in the web console.
+                          description: |-
+                            Offers this issuer as a login in the web console, through a public OIDC client with PKCE. Register the console's
+                            `/ui/callback` as its redirect URI.
                           nullable: true
                           properties:
                             clientId:
@@ -1408,34 +1469,38 @@ spec:
                           - clientId
                           type: object
                         groupsClaim:
-                          description: Claim with the list of groups; no groups when not given.
+                          description: 'Claim that holds the list of groups. Default: no groups.'
                           maxLength: 256
                           minLength: 1
                           nullable: true
                           type: string
                         jwks:
-                          description: Its keys themselves (JWKS, as JSON text), for an issuer that nodes cannot reach.
+                          description: Its signing keys (JWKS) as JSON text, for an issuer that nodes cannot reach.
                           maxLength: 65536
                           minLength: 1
                           nullable: true
                           type: string
                         jwksUrl:
-                          description: URL of its keys (JWKS); discovered below `url` when neither this nor `jwks` is given.
+                          description: 'URL of its signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.'
                           maxLength: 512
                           minLength: 1
                           nullable: true
                           type: string
                         realm:
-                          description: 'Realm of its logins: `user:REALM/NAME`; `kubernetes` for service accounts.'
+                          description: Realm of its users, as in `user:REALM/NAME`; `kubernetes` for `ServiceAccount` tokens.
                           maxLength: 63
                           minLength: 1
                           type: string
                         requireEmailVerified:
-                          description: 'With `usernameClaim: email`, whether tokens without `email_verified` are rejected. Default: true. Entra ID needs false.'
+                          description: |-
+                            With `usernameClaim: email`, whether nodes reject tokens without `email_verified`. Entra ID needs false.
+                            Default: true.
                           nullable: true
                           type: boolean
                         subjects:
-                          description: Whom an issuer authenticates.
+                          description: |-
+                            What its tokens identify: `people`, Kubernetes `serviceAccounts`, or `machines` such as CI jobs, which can
+                            submit but never approve. Default: `people`.
                           enum:
                           - people
                           - serviceAccounts
@@ -1443,12 +1508,12 @@ spec:
                           nullable: true
                           type: string
                         url:
-                          description: '`iss` of its tokens, exactly: an https URL.'
+                          description: Issuer URL (https). It must equal the tokens' `iss` claim exactly.
                           maxLength: 512
                           minLength: 1
                           type: string
                         usernameClaim:
-                          description: Claim with the name of the login; `sub` when not given.
+                          description: 'Claim that holds the user name. Default: `sub`.'
                           maxLength: 256
                           minLength: 1
                           nullable: true
@@ -1461,7 +1526,10 @@ spec:
                     maxItems: 16
                     type: array
                   preset:
-                    description: A platform's user-name formats.
+                    description: |-
+                      The platform that authenticates Kubernetes users, which decides the names that count as people; see
+                      `docs/security/platforms.md`. Clusters created by version 0.1 keep their legacy rules until this is set.
+                      Default: `Generic`.
                     enum:
                     - Generic
                     - EKS
@@ -1472,17 +1540,19 @@ spec:
                     type: string
                 type: object
               image:
-                description: Image of `confman-node`. Defaults to the operator's node image when the cluster is created; omitting it later keeps `status.image`.
+                description: |-
+                  Container image of `confman-node`. Default: the operator's node image when the cluster is created; omitting it
+                  later keeps `status.image`.
                 maxLength: 512
                 minLength: 1
                 type: string
               imagePullSecrets:
-                description: 'Secrets with the credentials of the image''s registry, as in a pod: at most 16.'
+                description: 'Image pull Secrets, as in a pod: at most 16.'
                 items:
                   description: A Secret in the same Kubernetes namespace.
                   properties:
                     name:
-                      description: Its name.
+                      description: Name of the Secret, in the same Kubernetes namespace.
                       maxLength: 253
                       minLength: 1
                       type: string
@@ -1495,48 +1565,52 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               limits:
-                description: Limits of the nodes.
+                description: Disk, login, connection and watch limits of each node.
                 nullable: true
                 properties:
                   diskReserveBytes:
                     description: |-
-                      Bytes of the volume that stay free, an eighth of a small volume at most; below, writes are refused. 256 MiB when
-                      not given.
+                      Free disk space in bytes below which writes are refused; capped at an eighth of the volume. Default: 268435456
+                      (256 MiB).
                     format: int64
                     maximum: 1099511627776.0
                     minimum: 0.0
                     nullable: true
                     type: integer
                   loginFailures:
-                    description: Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled. Default 20.
+                    description: |-
+                      Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled. Default:
+                      20.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
                     nullable: true
                     type: integer
                   maxConnections:
-                    description: Open client connections, besides those that carry a stream or long poll. Default 4096.
+                    description: 'Maximum client connections, not counting those that carry a stream or long poll. Default: 4096.'
                     format: int64
                     maximum: 1000000.0
                     minimum: 2.0
                     nullable: true
                     type: integer
                   maxConnectionsPerAddress:
-                    description: Open connections of one address; by default as many as it leaves free. Trusted proxies and sidecars are exempt.
+                    description: 'Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free.'
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
                     nullable: true
                     type: integer
                   maxWatches:
-                    description: Concurrent streams and long polls, the operator's one included. Default 16384.
+                    description: 'Maximum concurrent streams and long polls, including the operator''s. Default: 16384.'
                     format: int64
                     maximum: 1000000.0
                     minimum: 2.0
                     nullable: true
                     type: integer
                   maxWatchesPerPrincipal:
-                    description: Concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default 1024.
+                    description: |-
+                      Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default:
+                      1024.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -1544,13 +1618,13 @@ spec:
                     type: integer
                 type: object
               metadata:
-                description: Labels and annotations of what the operator makes for the cluster.
+                description: Extra labels and annotations for the objects that the operator creates.
                 nullable: true
                 properties:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: 'On all of it but Secrets and the claims of volumes: at most 32.'
+                    description: 'Annotations for all generated objects except Secrets and persistent volume claims: at most 32.'
                     maxProperties: 32
                     type: object
                     x-kubernetes-validations:
@@ -1559,7 +1633,7 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
-                    description: 'On all of it but the claims of volumes, such as who pays for it: at most 32.'
+                    description: 'Labels for all generated objects except persistent volume claims: at most 32.'
                     maxProperties: 32
                     type: object
                     x-kubernetes-validations:
@@ -1567,7 +1641,7 @@ spec:
                       rule: self.all(name, !name.startsWith('confman.io/') && !(name in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))
                 type: object
               network:
-                description: Reverse proxies in front of the nodes, and the proxy for their outgoing requests.
+                description: Trusted reverse proxies, the egress proxy and the console's URL.
                 nullable: true
                 properties:
                   consoleUrl:
@@ -1586,7 +1660,7 @@ spec:
                         nullable: true
                         properties:
                           name:
-                            description: Its name.
+                            description: Name of the Secret, in the same Kubernetes namespace.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -1603,7 +1677,7 @@ spec:
                         maxItems: 64
                         type: array
                       url:
-                        description: Its URL without credentials, such as `http://proxy.example.com:3128`.
+                        description: Proxy URL without credentials, such as `http://proxy.example.com:3128`. The proxy must support `CONNECT`.
                         maxLength: 300
                         minLength: 1
                         pattern: ^http://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:([0-9]{1,4}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?/?$
@@ -1624,8 +1698,8 @@ spec:
                     type: object
                   trustedProxies:
                     description: |-
-                      Networks of the reverse proxies whose `X-Forwarded-For` names the client, such as `10.0.8.0/24`: at most 32. Anything in them can
-                      claim any client address.
+                      CIDRs of the reverse proxies whose `X-Forwarded-For` header nodes trust, such as `10.0.8.0/24`: at most 32. Any
+                      host in them can claim any client address.
                     items:
                       maxLength: 43
                       minLength: 1
@@ -1637,31 +1711,31 @@ spec:
                       rule: self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())
                 type: object
               observability:
-                description: Logs and spans of the nodes.
+                description: Logging and tracing. Nodes always serve Prometheus metrics on port 9090.
                 nullable: true
                 properties:
                   log:
-                    description: What is logged, such as `info` or `info,confman_node=debug`.
+                    description: 'Log level or filter, such as `info,confman_node=debug`. Default: `info`.'
                     maxLength: 1024
                     minLength: 1
                     nullable: true
                     type: string
                   tracing:
-                    description: Where spans go; none are made when not given.
+                    description: 'OpenTelemetry tracing, exported by OTLP over gRPC. Default: disabled.'
                     nullable: true
                     properties:
                       endpoint:
-                        description: Who receives them, such as `http://collector.monitoring:4317`.
+                        description: URL of the OTLP collector, such as `http://collector.monitoring:4317`.
                         maxLength: 512
                         minLength: 1
                         pattern: ^https?://
                         type: string
                       headersSecretRef:
-                        description: Secret whose entry `headers` has what the receiver asks for, as `NAME=VALUE` with commas between.
+                        description: Secret whose `headers` entry has the headers for the collector, as comma-separated `NAME=VALUE` pairs.
                         nullable: true
                         properties:
                           name:
-                            description: Its name.
+                            description: Name of the Secret, in the same Kubernetes namespace.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -1669,7 +1743,7 @@ spec:
                         - name
                         type: object
                       samplingRatePerMillion:
-                        description: How many of a million traces are kept, where the caller has not decided it; all when not given.
+                        description: 'Traces sampled per million, unless the caller made the sampling decision. Default: all.'
                         format: int32
                         maximum: 1000000.0
                         minimum: 0.0
@@ -1681,41 +1755,41 @@ spec:
                 type: object
               paused:
                 description: |-
-                  While this is true, the operator changes no members, pods, volumes or other objects of the cluster. It still renews certificates,
-                  stamp keys and `ServiceAccount` signing keys.
+                  Pauses reconciliation: the operator changes no members, pods, volumes or other objects of the cluster. It still
+                  rotates certificates, stamp keys and `ServiceAccount` signing keys. Default: false.
                 type: boolean
               placement:
-                description: Where the pods may run.
+                description: 'Pod scheduling. Default: pods spread across the available hosts and zones.'
                 nullable: true
                 properties:
                   affinity:
-                    description: On which Kubernetes nodes, near which pods, and far from which.
+                    description: Node affinity, pod affinity and pod anti-affinity, as in a pod.
                     nullable: true
                     properties:
                       nodeAffinity:
-                        description: On which Kubernetes nodes.
+                        description: Node affinity, as in a pod.
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences, which are added up.
+                            description: Preferences. The scheduler adds up the weights of those that match.
                             items:
-                              description: A preference for Kubernetes nodes.
+                              description: A weighted node selector term.
                               properties:
                                 preference:
-                                  description: What is preferred.
+                                  description: The preferred node selector term.
                                   properties:
                                     matchExpressions:
-                                      description: Its labels.
+                                      description: Requirements on node labels.
                                       items:
-                                        description: One requirement of a [`NodeTerm`].
+                                        description: A node selector requirement.
                                         properties:
                                           key:
-                                            description: Label or field.
+                                            description: Label key or field name.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -1725,7 +1799,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`, one number for `Gt` and `Lt`.
+                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -1738,17 +1812,17 @@ spec:
                                       maxItems: 32
                                       type: array
                                     matchFields:
-                                      description: 'Its fields: `metadata.name` only.'
+                                      description: 'Requirements on node fields: `metadata.name` only.'
                                       items:
-                                        description: One requirement of a [`NodeTerm`].
+                                        description: A node selector requirement.
                                         properties:
                                           key:
-                                            description: Label or field.
+                                            description: Label key or field name.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -1758,7 +1832,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`, one number for `Gt` and `Lt`.
+                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -1772,7 +1846,7 @@ spec:
                                       type: array
                                   type: object
                                 weight:
-                                  description: How much it counts.
+                                  description: 'Weight: 1 to 100.'
                                   format: int32
                                   maximum: 100.0
                                   minimum: 1.0
@@ -1784,26 +1858,26 @@ spec:
                             maxItems: 16
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: Without such a node a pod waits.
+                            description: 'Hard requirement: a pod stays pending until a Kubernetes node matches.'
                             nullable: true
                             properties:
                               nodeSelectorTerms:
-                                description: The terms.
+                                description: Node selector terms; at least one must match.
                                 items:
-                                  description: What a Kubernetes node must be like; an empty term matches none.
+                                  description: Requirements that must all match. An empty term matches no Kubernetes node.
                                   properties:
                                     matchExpressions:
-                                      description: Its labels.
+                                      description: Requirements on node labels.
                                       items:
-                                        description: One requirement of a [`NodeTerm`].
+                                        description: A node selector requirement.
                                         properties:
                                           key:
-                                            description: Label or field.
+                                            description: Label key or field name.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -1813,7 +1887,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`, one number for `Gt` and `Lt`.
+                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -1826,17 +1900,17 @@ spec:
                                       maxItems: 32
                                       type: array
                                     matchFields:
-                                      description: 'Its fields: `metadata.name` only.'
+                                      description: 'Requirements on node fields: `metadata.name` only.'
                                       items:
-                                        description: One requirement of a [`NodeTerm`].
+                                        description: A node selector requirement.
                                         properties:
                                           key:
-                                            description: Label or field.
+                                            description: Label key or field name.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -1846,7 +1920,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`, one number for `Gt` and `Lt`.
+                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -1867,33 +1941,33 @@ spec:
                             type: object
                         type: object
                       podAffinity:
-                        description: Near which pods.
+                        description: Pod affinity, as in a pod.
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences, which are added up.
+                            description: Preferences. The scheduler adds up the weights of those that match.
                             items:
-                              description: A preference for, or against, being near pods.
+                              description: A weighted pod affinity term.
                               properties:
                                 podAffinityTerm:
-                                  description: Near which pods.
+                                  description: The preferred pod affinity term.
                                   properties:
                                     labelSelector:
-                                      description: Which pods; none when not given. Those of this cluster have the label `app.kubernetes.io/instance` with its name.
+                                      description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
                                       nullable: true
                                       properties:
                                         matchExpressions:
-                                          description: Requirements of labels.
+                                          description: Label selector requirements that must all match.
                                           items:
-                                            description: One requirement of a [`LabelSelector`].
+                                            description: A label selector requirement.
                                             properties:
                                               key:
-                                                description: The label.
+                                                description: Label key.
                                                 maxLength: 317
                                                 minLength: 1
                                                 type: string
                                               operator:
-                                                description: How it compares with `values`.
+                                                description: Relationship of the key to `values`.
                                                 enum:
                                                 - In
                                                 - NotIn
@@ -1901,7 +1975,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: None for `Exists` and `DoesNotExist`.
+                                                description: Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -1916,26 +1990,26 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: Labels and their values.
+                                          description: Labels that must all match.
                                           maxProperties: 32
                                           type: object
                                       type: object
                                     namespaceSelector:
-                                      description: The same by labels; an empty one selects all.
+                                      description: Selects those namespaces by label. An empty selector matches all.
                                       nullable: true
                                       properties:
                                         matchExpressions:
-                                          description: Requirements of labels.
+                                          description: Label selector requirements that must all match.
                                           items:
-                                            description: One requirement of a [`LabelSelector`].
+                                            description: A label selector requirement.
                                             properties:
                                               key:
-                                                description: The label.
+                                                description: Label key.
                                                 maxLength: 317
                                                 minLength: 1
                                                 type: string
                                               operator:
-                                                description: How it compares with `values`.
+                                                description: Relationship of the key to `values`.
                                                 enum:
                                                 - In
                                                 - NotIn
@@ -1943,7 +2017,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: None for `Exists` and `DoesNotExist`.
+                                                description: Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -1958,12 +2032,12 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: Labels and their values.
+                                          description: Labels that must all match.
                                           maxProperties: 32
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: Kubernetes namespaces of the pods; that of the cluster when neither this nor `namespaceSelector` is given.
+                                      description: 'Kubernetes namespaces of the pods. Default: the cluster''s, unless `namespaceSelector` is set.'
                                       items:
                                         maxLength: 63
                                         minLength: 1
@@ -1971,7 +2045,7 @@ spec:
                                       maxItems: 32
                                       type: array
                                     topologyKey:
-                                      description: Label of Kubernetes nodes whose values are the places, such as `kubernetes.io/hostname`.
+                                      description: Node label that defines the topology domains, such as `kubernetes.io/hostname`.
                                       maxLength: 317
                                       minLength: 1
                                       type: string
@@ -1979,7 +2053,7 @@ spec:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: How much it counts.
+                                  description: 'Weight: 1 to 100.'
                                   format: int32
                                   maximum: 100.0
                                   minimum: 1.0
@@ -1991,26 +2065,26 @@ spec:
                             maxItems: 16
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: Without such a place a pod waits.
+                            description: 'Hard requirements: a pod stays pending until all are met.'
                             items:
-                              description: Pods, and what counts as the same place.
+                              description: A set of pods and a topology domain.
                               properties:
                                 labelSelector:
-                                  description: Which pods; none when not given. Those of this cluster have the label `app.kubernetes.io/instance` with its name.
+                                  description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
                                   nullable: true
                                   properties:
                                     matchExpressions:
-                                      description: Requirements of labels.
+                                      description: Label selector requirements that must all match.
                                       items:
-                                        description: One requirement of a [`LabelSelector`].
+                                        description: A label selector requirement.
                                         properties:
                                           key:
-                                            description: The label.
+                                            description: Label key.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -2018,7 +2092,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`.
+                                            description: Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -2033,26 +2107,26 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: Labels and their values.
+                                      description: Labels that must all match.
                                       maxProperties: 32
                                       type: object
                                   type: object
                                 namespaceSelector:
-                                  description: The same by labels; an empty one selects all.
+                                  description: Selects those namespaces by label. An empty selector matches all.
                                   nullable: true
                                   properties:
                                     matchExpressions:
-                                      description: Requirements of labels.
+                                      description: Label selector requirements that must all match.
                                       items:
-                                        description: One requirement of a [`LabelSelector`].
+                                        description: A label selector requirement.
                                         properties:
                                           key:
-                                            description: The label.
+                                            description: Label key.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -2060,7 +2134,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`.
+                                            description: Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -2075,12 +2149,12 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: Labels and their values.
+                                      description: Labels that must all match.
                                       maxProperties: 32
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: Kubernetes namespaces of the pods; that of the cluster when neither this nor `namespaceSelector` is given.
+                                  description: 'Kubernetes namespaces of the pods. Default: the cluster''s, unless `namespaceSelector` is set.'
                                   items:
                                     maxLength: 63
                                     minLength: 1
@@ -2088,7 +2162,7 @@ spec:
                                   maxItems: 32
                                   type: array
                                 topologyKey:
-                                  description: Label of Kubernetes nodes whose values are the places, such as `kubernetes.io/hostname`.
+                                  description: Node label that defines the topology domains, such as `kubernetes.io/hostname`.
                                   maxLength: 317
                                   minLength: 1
                                   type: string
@@ -2099,33 +2173,33 @@ spec:
                             type: array
                         type: object
                       podAntiAffinity:
-                        description: Far from which pods.
+                        description: Pod anti-affinity, as in a pod.
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences, which are added up.
+                            description: Preferences. The scheduler adds up the weights of those that match.
                             items:
-                              description: A preference for, or against, being near pods.
+                              description: A weighted pod affinity term.
                               properties:
                                 podAffinityTerm:
-                                  description: Near which pods.
+                                  description: The preferred pod affinity term.
                                   properties:
                                     labelSelector:
-                                      description: Which pods; none when not given. Those of this cluster have the label `app.kubernetes.io/instance` with its name.
+                                      description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
                                       nullable: true
                                       properties:
                                         matchExpressions:
-                                          description: Requirements of labels.
+                                          description: Label selector requirements that must all match.
                                           items:
-                                            description: One requirement of a [`LabelSelector`].
+                                            description: A label selector requirement.
                                             properties:
                                               key:
-                                                description: The label.
+                                                description: Label key.
                                                 maxLength: 317
                                                 minLength: 1
                                                 type: string
                                               operator:
-                                                description: How it compares with `values`.
+                                                description: Relationship of the key to `values`.
                                                 enum:
                                                 - In
                                                 - NotIn
@@ -2133,7 +2207,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: None for `Exists` and `DoesNotExist`.
+                                                description: Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -2148,26 +2222,26 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: Labels and their values.
+                                          description: Labels that must all match.
                                           maxProperties: 32
                                           type: object
                                       type: object
                                     namespaceSelector:
-                                      description: The same by labels; an empty one selects all.
+                                      description: Selects those namespaces by label. An empty selector matches all.
                                       nullable: true
                                       properties:
                                         matchExpressions:
-                                          description: Requirements of labels.
+                                          description: Label selector requirements that must all match.
                                           items:
-                                            description: One requirement of a [`LabelSelector`].
+                                            description: A label selector requirement.
                                             properties:
                                               key:
-                                                description: The label.
+                                                description: Label key.
                                                 maxLength: 317
                                                 minLength: 1
                                                 type: string
                                               operator:
-                                                description: How it compares with `values`.
+                                                description: Relationship of the key to `values`.
                                                 enum:
                                                 - In
                                                 - NotIn
@@ -2175,7 +2249,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: None for `Exists` and `DoesNotExist`.
+                                                description: Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -2190,12 +2264,12 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: Labels and their values.
+                                          description: Labels that must all match.
                                           maxProperties: 32
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: Kubernetes namespaces of the pods; that of the cluster when neither this nor `namespaceSelector` is given.
+                                      description: 'Kubernetes namespaces of the pods. Default: the cluster''s, unless `namespaceSelector` is set.'
                                       items:
                                         maxLength: 63
                                         minLength: 1
@@ -2203,7 +2277,7 @@ spec:
                                       maxItems: 32
                                       type: array
                                     topologyKey:
-                                      description: Label of Kubernetes nodes whose values are the places, such as `kubernetes.io/hostname`.
+                                      description: Node label that defines the topology domains, such as `kubernetes.io/hostname`.
                                       maxLength: 317
                                       minLength: 1
                                       type: string
@@ -2211,7 +2285,7 @@ spec:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: How much it counts.
+                                  description: 'Weight: 1 to 100.'
                                   format: int32
                                   maximum: 100.0
                                   minimum: 1.0
@@ -2223,26 +2297,26 @@ spec:
                             maxItems: 16
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: Without such a place a pod waits.
+                            description: 'Hard requirements: a pod stays pending until all are met.'
                             items:
-                              description: Pods, and what counts as the same place.
+                              description: A set of pods and a topology domain.
                               properties:
                                 labelSelector:
-                                  description: Which pods; none when not given. Those of this cluster have the label `app.kubernetes.io/instance` with its name.
+                                  description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
                                   nullable: true
                                   properties:
                                     matchExpressions:
-                                      description: Requirements of labels.
+                                      description: Label selector requirements that must all match.
                                       items:
-                                        description: One requirement of a [`LabelSelector`].
+                                        description: A label selector requirement.
                                         properties:
                                           key:
-                                            description: The label.
+                                            description: Label key.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -2250,7 +2324,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`.
+                                            description: Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -2265,26 +2339,26 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: Labels and their values.
+                                      description: Labels that must all match.
                                       maxProperties: 32
                                       type: object
                                   type: object
                                 namespaceSelector:
-                                  description: The same by labels; an empty one selects all.
+                                  description: Selects those namespaces by label. An empty selector matches all.
                                   nullable: true
                                   properties:
                                     matchExpressions:
-                                      description: Requirements of labels.
+                                      description: Label selector requirements that must all match.
                                       items:
-                                        description: One requirement of a [`LabelSelector`].
+                                        description: A label selector requirement.
                                         properties:
                                           key:
-                                            description: The label.
+                                            description: Label key.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -2292,7 +2366,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`.
+                                            description: Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -2307,12 +2381,12 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: Labels and their values.
+                                      description: Labels that must all match.
                                       maxProperties: 32
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: Kubernetes namespaces of the pods; that of the cluster when neither this nor `namespaceSelector` is given.
+                                  description: 'Kubernetes namespaces of the pods. Default: the cluster''s, unless `namespaceSelector` is set.'
                                   items:
                                     maxLength: 63
                                     minLength: 1
@@ -2320,7 +2394,7 @@ spec:
                                   maxItems: 32
                                   type: array
                                 topologyKey:
-                                  description: Label of Kubernetes nodes whose values are the places, such as `kubernetes.io/hostname`.
+                                  description: Node label that defines the topology domains, such as `kubernetes.io/hostname`.
                                   maxLength: 317
                                   minLength: 1
                                   type: string
@@ -2334,22 +2408,22 @@ spec:
                   nodeSelector:
                     additionalProperties:
                       type: string
-                    description: Labels that a Kubernetes node must have.
+                    description: 'Node selector, as in a pod: labels that a Kubernetes node must have.'
                     maxProperties: 32
                     type: object
                   priorityClassName:
-                    description: Priority class; pods of a store should outlive those that read from it.
+                    description: Priority class of the pods. Choose a higher priority than that of the applications that read from them.
                     maxLength: 253
                     minLength: 1
                     nullable: true
                     type: string
                   tolerations:
-                    description: Taints of Kubernetes nodes that are no obstacle.
+                    description: Tolerations for the cluster's pods.
                     items:
-                      description: A taint that is no obstacle, as in a pod.
+                      description: A toleration, as in a pod.
                       properties:
                         effect:
-                          description: Effect of the taint; every effect when not given.
+                          description: 'Taint effect. Default: all effects.'
                           enum:
                           - NoSchedule
                           - PreferNoSchedule
@@ -2357,25 +2431,25 @@ spec:
                           nullable: true
                           type: string
                         key:
-                          description: Key of the taint; every key when not given, with the operator `Exists`.
+                          description: Taint key. Omit it, with the operator `Exists`, to match all keys.
                           maxLength: 317
                           minLength: 1
                           nullable: true
                           type: string
                         operator:
-                          description: '`Exists` or `Equal`; `Equal` when not given.'
+                          description: '`Exists` or `Equal`. Default: `Equal`.'
                           enum:
                           - Exists
                           - Equal
                           nullable: true
                           type: string
                         tolerationSeconds:
-                          description: How long a pod stays once the taint `NoExecute` is there; for ever when not given.
+                          description: 'Seconds before a `NoExecute` taint evicts the pod. Default: never.'
                           format: int64
                           nullable: true
                           type: integer
                         value:
-                          description: Value of the taint, with `Equal`.
+                          description: Taint value, for the operator `Equal`.
                           maxLength: 63
                           nullable: true
                           type: string
@@ -2383,23 +2457,23 @@ spec:
                     maxItems: 32
                     type: array
                   topologySpreadConstraints:
-                    description: How evenly pods are spread, instead of the default.
+                    description: Topology spread constraints for the cluster's pods. They replace the default spread across hosts and zones.
                     items:
-                      description: How evenly pods are spread, as in a pod; it is always about the pods of this cluster.
+                      description: A topology spread constraint, as in a pod. It always selects this cluster's pods.
                       properties:
                         maxSkew:
-                          description: By how many pods two places may differ.
+                          description: Largest allowed difference in the number of pods between two domains.
                           format: int32
                           maximum: 7.0
                           minimum: 1.0
                           type: integer
                         topologyKey:
-                          description: Label of Kubernetes nodes whose values are the places, such as `topology.kubernetes.io/zone`.
+                          description: Node label that defines the topology domains, such as `topology.kubernetes.io/zone`.
                           maxLength: 317
                           minLength: 1
                           type: string
                         whenUnsatisfiable:
-                          description: What happens to a pod that fits nowhere.
+                          description: What the scheduler does with a pod that cannot satisfy the constraint.
                           enum:
                           - DoNotSchedule
                           - ScheduleAnyway
@@ -2413,34 +2487,35 @@ spec:
                     type: array
                 type: object
               raft:
-                description: Settings of the Raft log.
+                description: Raft snapshots, log retention and election timing.
                 nullable: true
                 properties:
                   electionTimeoutMilliseconds:
                     description: |-
-                      Shortest election timeout in milliseconds, 400 when not given; the longest is 7/4 of it. A leader that is silent for the sum of both
-                      is replaced. More of it suits nodes that are far from each other, or stand still at times.
+                      Minimum election timeout in milliseconds, at least twice the heartbeat interval; the maximum is 7/4 of it.
+                      Followers replace a leader that is silent for the sum of both. Raise it for high latency or stalling hosts.
+                      Default: 400.
                     format: int64
                     maximum: 10000.0
                     minimum: 100.0
                     nullable: true
                     type: integer
                   heartbeatMilliseconds:
-                    description: Milliseconds between two heartbeats of the leader; 150 when not given.
+                    description: 'The leader''s heartbeat interval in milliseconds. Default: 150.'
                     format: int64
                     maximum: 1000.0
                     minimum: 50.0
                     nullable: true
                     type: integer
                   keepLogEntries:
-                    description: Entries that stay in the log behind a snapshot, for nodes that were away for a moment; 200000 when not given.
+                    description: 'Log entries retained after a snapshot, so that lagging followers can catch up. Default: 200000.'
                     format: int64
                     maximum: 10000000.0
                     minimum: 0.0
                     nullable: true
                     type: integer
                   snapshotLogBytes:
-                    description: Bytes of log since the last snapshot that trigger the next; 64 MiB when not given.
+                    description: 'Log size in bytes since the last snapshot that triggers a new one. Default: 67108864 (64 MiB).'
                     format: int64
                     maximum: 17179869184.0
                     minimum: 1048576.0
@@ -2448,79 +2523,80 @@ spec:
                     type: integer
                 type: object
                 x-kubernetes-validations:
-                - message: raft.electionTimeoutMilliseconds (400 when not given) must be at least twice raft.heartbeatMilliseconds (150 when not given)
+                - message: raft.electionTimeoutMilliseconds (default 400) must be at least twice raft.heartbeatMilliseconds (default 150)
                   rule: '(has(self.electionTimeoutMilliseconds) ? self.electionTimeoutMilliseconds : 400) >= 2 * (has(self.heartbeatMilliseconds) ? self.heartbeatMilliseconds : 150)'
               replicas:
                 default: 3
-                description: 'Number of nodes: 1, 3, 5 or 7. Nodes join and leave one at a time, while the cluster works.'
+                description: 'Number of nodes: 1, 3, 5 or 7. The operator adds and removes nodes one at a time, without downtime. Default: 3.'
                 format: int32
                 type: integer
                 x-kubernetes-validations:
                 - message: 'replicas must be 1, 3, 5 or 7: an even number tolerates no more failures'
                   rule: self in [1, 3, 5, 7]
               requests:
-                description: The `PublishRequest` objects for this cluster.
+                description: Cleanup of finished `PublishRequest` objects.
                 nullable: true
                 properties:
                   ttlAfterFinished:
                     description: |-
-                      How long a decided request stays, as a whole number of `s`, `m`, `h` or `d`, such as `72h`; for ever when not given.
-                      The audit trail keeps what happened. Objects that Argo CD, Flux or Helm track are never removed.
+                      Time after which the operator deletes a finished request, as a whole number of `s`, `m`, `h` or `d`, such as
+                      `72h`. The audit log keeps its history. Objects that Argo CD, Flux or Helm track are never deleted. Default:
+                      keep all.
                     maxLength: 8
                     nullable: true
                     pattern: ^[1-9][0-9]{0,5}[smhd]$
                     type: string
                 type: object
               resources:
-                description: Resources of each node's container.
+                description: CPU and memory requests and limits of each node's container.
                 nullable: true
                 properties:
                   limits:
                     additionalProperties:
                       pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                       x-kubernetes-int-or-string: true
-                    description: What a node may use, by resource.
+                    description: Resource limits, as in a container.
                     maxProperties: 8
                     type: object
                   requests:
                     additionalProperties:
                       pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                       x-kubernetes-int-or-string: true
-                    description: What a node is guaranteed, by resource.
+                    description: Resource requests, as in a container.
                     maxProperties: 8
                     type: object
                 type: object
               restoreFrom:
                 description: |-
-                  Backup of another cluster that this one begins with, instead of `rootAdmins`, `defaults` and `identity`: those are as they
-                  were. Open requests are withdrawn. Cannot be changed once the cluster exists.
+                  Bootstraps this cluster from a backup of another. `rootAdmins`, `defaults` and `identity` come from the backup,
+                  and open requests are withdrawn. Immutable after bootstrap.
                 nullable: true
                 properties:
                   atIndex:
-                    description: Restore everything up to this log index and nothing after it; all of the backup when not given.
+                    description: 'Point-in-time recovery: restore up to and including this log index. Default: the whole backup.'
                     format: int64
                     minimum: 1.0
                     nullable: true
                     type: integer
                   clusterId:
-                    description: Id of the cluster that they are of; needed where there are backups of several.
+                    description: ID of the cluster that was backed up. Required if the source has backups of several clusters.
                     maxLength: 64
                     minLength: 1
                     nullable: true
                     pattern: ^[A-Za-z0-9_-]+$
                     type: string
                   name:
-                    description: Name of the backup; the newest when not given.
+                    description: 'Name of the backup. Default: the latest.'
                     maxLength: 128
                     minLength: 1
                     nullable: true
                     pattern: ^[A-Za-z0-9._:-]+$
                     type: string
                   source:
-                    description: Where the backups are.
+                    description: Bucket or shared volume that holds the backups.
                     properties:
                       claimName:
-                        description: '`PersistentVolumeClaim` (`ReadWriteMany`) that is mounted at the folder of the url.'
+                        description: '`PersistentVolumeClaim` (`ReadWriteMany`) that every node mounts at the directory of a `file:` URL.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -2533,7 +2609,7 @@ spec:
                         nullable: true
                         properties:
                           name:
-                            description: Its name.
+                            description: Name of the Secret, in the same Kubernetes namespace.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -2542,8 +2618,8 @@ spec:
                         type: object
                       url:
                         description: |-
-                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///FOLDER`
-                          with `claimName`.
+                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
+                          `file:///DIRECTORY` with `claimName`.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -2562,8 +2638,8 @@ spec:
                 type: object
               rootAdmins:
                 description: |-
-                  Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64. Once the cluster exists, a change counts in
-                  the name of a present one, and waits for another where somebody is added.
+                  Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64. After bootstrap, only a root
+                  admin can change the list, and an addition needs another root admin's approval.
                 items:
                   maxLength: 320
                   minLength: 1
@@ -2575,37 +2651,39 @@ spec:
                 additionalProperties:
                   type: string
                 description: |-
-                  Annotations of the nodes' `ServiceAccount`, by which clouds give pods their rights: at most 32. Pods that run keep the rights that
-                  they began with.
+                  Annotations of the nodes' `ServiceAccount`, for cloud workload identity: at most 32. Running pods keep the
+                  identity that they started with.
                 maxProperties: 32
                 type: object
               storage:
                 default:
                   size: 10Gi
-                description: The volume of each node. It can grow, where its storage class lets it.
+                description: The persistent volume of each node.
                 properties:
                   size:
                     default: 10Gi
-                    description: Size, such as `10Gi`. Default `10Gi`.
+                    description: 'Volume size. It can grow if the storage class allows volume expansion, and cannot shrink. Default: `10Gi`.'
                     maxLength: 32
                     minLength: 1
                     pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[kMGTPE])?$
                     type: string
                   storageClassName:
-                    description: Storage class; the default one when not given.
+                    description: 'Storage class. Immutable after bootstrap. Default: the default storage class of Kubernetes.'
                     maxLength: 253
                     nullable: true
                     type: string
                 type: object
                 x-kubernetes-validations:
-                - message: 'storage.storageClassName can be replaced and not taken away: write the name of the default class'
+                - message: 'storage.storageClassName cannot be removed: set it to the name of the default storage class'
                   rule: has(self.storageClassName) || !has(oldSelf.storageClassName)
               tls:
-                description: TLS on the port for clients; plain HTTP when not given.
+                description: |-
+                  TLS on the client port; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
+                  Default: plain HTTP.
                 nullable: true
                 properties:
                   hosts:
-                    description: 'More names that clients use, beside those of the Services: at most 32 DNS names.'
+                    description: 'DNS names for the certificate, in addition to the Service names: at most 32.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -2615,28 +2693,28 @@ spec:
                     type: array
                   includeServiceNames:
                     description: |-
-                      Set to false to request only `hosts` from cert-manager: a public issuer such as Let's Encrypt refuses the names of Services.
-                      Default true.
+                      Set to false to request only `hosts` from cert-manager: public issuers such as Let's Encrypt refuse Service
+                      names. Default: true.
                     nullable: true
                     type: boolean
                   issuerRef:
-                    description: Who issues it, as in a `Certificate` of cert-manager.
+                    description: 'For the mode `certManager`: the issuer, as in a cert-manager `Certificate`.'
                     nullable: true
                     properties:
                       group:
-                        description: API group of another kind of issuer; `cert-manager.io` when not given.
+                        description: 'API group of an external issuer. Default: `cert-manager.io`.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         type: string
                       kind:
-                        description: '`Issuer` or `ClusterIssuer`, or a kind of `group`; `Issuer` when not given.'
+                        description: '`Issuer`, `ClusterIssuer`, or the kind of an external issuer. Default: `Issuer`.'
                         maxLength: 63
                         minLength: 1
                         nullable: true
                         type: string
                       name:
-                        description: Its name.
+                        description: Name of the issuer.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -2644,7 +2722,9 @@ spec:
                     - name
                     type: object
                   mode:
-                    description: Where the certificate comes from.
+                    description: |-
+                      Source of the certificate. `managed`: the operator issues it from the cluster's CA and renews it every eight
+                      hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`.
                     enum:
                     - managed
                     - secret
@@ -2652,12 +2732,12 @@ spec:
                     type: string
                   secretRef:
                     description: |-
-                      Secret of type `kubernetes.io/tls`, which you or a tool of yours renews; its `ca.crt`, if there is one, is published for
-                      clients.
+                      For the mode `secret`: a `kubernetes.io/tls` Secret that you renew. The operator publishes its `ca.crt`, if any,
+                      for clients.
                     nullable: true
                     properties:
                       name:
-                        description: Its name.
+                        description: Name of the Secret, in the same Kubernetes namespace.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -2677,20 +2757,22 @@ spec:
                 - message: 'tls.includeServiceNames: false needs the mode certManager and at least one name in tls.hosts'
                   rule: '!has(self.includeServiceNames) || self.includeServiceNames || (self.mode == ''certManager'' && has(self.hosts) && size(self.hosts) > 0)'
               volumes:
-                description: What becomes of the volumes.
+                description: Retention and replacement of the persistent volumes.
                 nullable: true
                 properties:
                   deletionPolicy:
                     default: Retain
-                    description: When the cluster is deleted or loses nodes.
+                    description: |-
+                      What happens to a volume when the cluster is deleted or scaled down. `Retain`: it stays until a new node needs
+                      its name. `Delete`: it is deleted with its pod. Default: `Retain`.
                     enum:
                     - Retain
                     - Delete
                     type: string
                   lostAfterSeconds:
                     description: |-
-                      Seconds after which a volume counts as lost whose only machine is not in this Kubernetes any more; the node then gets an
-                      empty one. 600 when not given.
+                      Seconds to wait after the only Kubernetes node that can mount a volume is removed, before the operator replaces
+                      the volume with an empty one. Default: 600.
                     format: int64
                     maximum: 604800.0
                     minimum: 0.0
@@ -2698,11 +2780,13 @@ spec:
                     type: integer
                 type: object
               webhooks:
-                description: How the nodes send webhooks.
+                description: Networks that webhooks may and may not connect to.
                 nullable: true
                 properties:
                   allow:
-                    description: 'Internal networks that webhooks may connect to, such as `10.96.0.10/32`: at most 32. Public addresses are open without.'
+                    description: |-
+                      Internal CIDRs that webhooks may connect to, such as `10.96.0.10/32`: at most 32. Default: public addresses
+                      only.
                     items:
                       maxLength: 43
                       minLength: 1
@@ -2713,7 +2797,9 @@ spec:
                     - message: 'webhooks.allow: networks such as 10.96.0.0/12 or fd00::/8, with no bit set behind the prefix'
                       rule: self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())
                   ownNetworks:
-                    description: 'Public networks of your own that webhooks must not connect to, such as the IPv6 ranges of pods: at most 32. `allow` overrides it.'
+                    description: |-
+                      Your own public CIDRs that webhooks must not connect to, such as the IPv6 ranges of pods: at most 32. `allow`
+                      overrides it.
                     items:
                       maxLength: 43
                       minLength: 1
@@ -2730,10 +2816,10 @@ spec:
           status:
             default:
               reviews: []
-            description: What the operator sees of a cluster.
+            description: The observed state of a cluster.
             properties:
               clusterId:
-                description: Identity of the cluster in its log; set once, when it is bootstrapped.
+                description: ID of the cluster in its Raft log; set once, at bootstrap.
                 maxLength: 64
                 nullable: true
                 type: string
@@ -2744,9 +2830,9 @@ spec:
                 type: integer
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled`, `Available` (a majority serves), `AdmissionEnforced` (policies and webhook are as
-                  installed; nothing that people write is relayed while they are not), `BackupSucceeded`, `GovernancePending`,
-                  `GovernanceDiffers`, `IdentityRules` (only people can approve).
+                  `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum), `AdmissionEnforced` (the
+                  admission policies and webhook are intact; otherwise the operator forwards no requests or reviews),
+                  `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (only people can approve).
                 items:
                   properties:
                     lastTransitionTime:
@@ -2785,11 +2871,13 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               endpoint:
-                description: Where pods of this Kubernetes read, as a URL.
+                description: URL of the HTTP API for clients inside Kubernetes.
                 nullable: true
                 type: string
               governance:
-                description: Looser `rootAdmins`, `identity` or `delegations` that wait for another admin of `/`; what was in force still is.
+                description: |-
+                  A change that loosens `rootAdmins`, `identity` or `delegations` and awaits another root admin's approval. The
+                  previous settings stay in effect.
                 nullable: true
                 properties:
                   acceptedReviews:
@@ -2799,26 +2887,26 @@ spec:
                     maxProperties: 64
                     type: object
                   approvedBy:
-                    description: Who has agreed so far.
+                    description: Who has approved so far.
                     items:
                       maxLength: 600
                       type: string
                     maxItems: 32
                     type: array
                   digest:
-                    description: What a review binds to.
+                    description: Digest of the change. A review must give it as `reviewedDigest`.
                     maxLength: 71
                     type: string
                   loosens:
-                    description: What it loosens, in a line.
+                    description: One-line summary of what it loosens.
                     maxLength: 1024
                     type: string
                   requestId:
-                    description: The publish request in the cluster that decides about it.
+                    description: ID of the publish request for this change.
                     maxLength: 64
                     type: string
                   requestedBy:
-                    description: Who asked.
+                    description: Who submitted the change.
                     maxLength: 600
                     type: string
                 required:
@@ -2828,7 +2916,7 @@ spec:
                 - requestedBy
                 type: object
               governanceStamp:
-                description: Digest of the governance stamp in force.
+                description: Digest of the stamp (signed attestation) of the governance in effect.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -2837,7 +2925,7 @@ spec:
                 nullable: true
                 type: string
               leader:
-                description: Pod that leads.
+                description: Name of the leader's pod.
                 nullable: true
                 type: string
               members:
@@ -2846,21 +2934,21 @@ spec:
                   description: One member of the Raft cluster.
                   properties:
                     id:
-                      description: Random identity on its volume, decimal.
+                      description: Random node ID stored on its volume, in decimal.
                       type: string
                     matchedIndex:
-                      description: Log index up to which it is known to have what the leader has; looked at once a minute.
+                      description: Highest log index known to be replicated to this member; refreshed once a minute.
                       format: int64
                       nullable: true
                       type: integer
                     name:
-                      description: Its pod.
+                      description: Pod name.
                       type: string
                     role:
                       description: '`Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.'
                       type: string
                     version:
-                      description: Version of the program, where the node answers.
+                      description: Version of `confman-node`, if the node is reachable.
                       nullable: true
                       type: string
                   required:
@@ -2874,39 +2962,39 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: The `metadata.generation` that this status describes.
                 format: int64
                 nullable: true
                 type: integer
               readyReplicas:
-                description: Pods that serve.
+                description: Number of ready pods.
                 format: int32
                 nullable: true
                 type: integer
               refusedReviews:
-                description: Reviews that the cluster refused, with the reason.
+                description: Reviews that the nodes refused, with the reason.
                 items:
-                  description: A review that the cluster refused.
+                  description: A review that the nodes refused.
                   properties:
                     decision:
-                      description: What they decided.
+                      description: The decision that was refused.
                       maxLength: 32
                       type: string
                     message:
-                      description: The rule in words.
+                      description: Human-readable explanation.
                       maxLength: 1024
                       type: string
                     reason:
-                      description: Name of the rule that said no, such as `SelfApproval`.
+                      description: Machine-readable reason, such as `SelfApproval`.
                       maxLength: 64
                       type: string
                     reviewedAt:
-                      description: 'Time of the review''s stamp: tells a review that is given again from the one before.'
+                      description: Time of the review's stamp, which distinguishes a repeated review from the earlier one.
                       maxLength: 32
                       nullable: true
                       type: string
                     reviewer:
-                      description: Who.
+                      description: The reviewer's user name.
                       maxLength: 256
                       type: string
                   required:
@@ -2922,17 +3010,19 @@ spec:
                 x-kubernetes-list-type: map
               reviews:
                 default: []
-                description: 'The inbox: each admin of `/` who agrees to `governance` or not adds one entry, in their own name.'
+                description: Reviews of `governance`. Each root admin approves or rejects it by adding one entry in their own name.
                 items:
                   description: One person's review.
                   properties:
                     comment:
-                      description: 'Why: at most 2048 bytes.'
+                      description: 'Review comment: at most 2048 bytes.'
                       maxLength: 2048
                       nullable: true
                       type: string
                     decision:
-                      description: '`Approve`, `Reject`, `Publish` what is approved where the namespace waits for that, or by the requester `Withdraw`.'
+                      description: |-
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
+                        only).
                       enum:
                       - Approve
                       - Reject
@@ -2940,21 +3030,21 @@ spec:
                       - Withdraw
                       type: string
                     reviewedDigest:
-                      description: '`status.digest` of what was reviewed.'
+                      description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
                       maxLength: 71
                       minLength: 1
                       type: string
                     reviewer:
-                      description: Own user name.
+                      description: The reviewer's own Kubernetes user name.
                       maxLength: 256
                       minLength: 1
                       type: string
                     stamp:
-                      description: Written by admission only.
+                      description: Attestation of the reviewer's identity and of this review. Written by admission only.
                       nullable: true
                       properties:
                         clusterId:
-                          description: The cluster it is for.
+                          description: ID of the cluster that the stamp is valid for.
                           maxLength: 64
                           type: string
                         groups:
@@ -2965,7 +3055,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: The key that signed.
+                          description: ID of the stamp key.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -2973,7 +3063,7 @@ spec:
                           maxLength: 64
                           type: string
                         requester:
-                          description: Its requester.
+                          description: Requester of the reviewed change.
                           maxLength: 256
                           type: string
                         signature:
@@ -2981,11 +3071,11 @@ spec:
                           maxLength: 88
                           type: string
                         time:
-                          description: When.
+                          description: Time of the review.
                           maxLength: 32
                           type: string
                         uid:
-                          description: User id, where there is one.
+                          description: User UID, if any.
                           maxLength: 256
                           nullable: true
                           type: string
@@ -3014,7 +3104,9 @@ spec:
                 - reviewer
                 x-kubernetes-list-type: map
               signedGovernanceStamp:
-                description: Digest of the signed stamp in force, if the annotation holds its MAC. The next stamp names it as its predecessor.
+                description: |-
+                  Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
+                  predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -3031,15 +3123,15 @@ spec:
         x-kubernetes-validations:
         - message: 'metadata.name: a cluster''s Services and pods are named after it, so it must be a DNS label that begins with a letter, of at most 50 characters'
           rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 50
-        - message: spec.adoptClusterId says which cluster this is, and cannot be changed any more
+        - message: spec.adoptClusterId is immutable after bootstrap
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.adoptClusterId) == has(oldSelf.spec.adoptClusterId) && (!has(self.spec.adoptClusterId) || self.spec.adoptClusterId == oldSelf.spec.adoptClusterId)'
-        - message: spec.defaults holds from bootstrap on and cannot be changed any more; change the settings of / instead
+        - message: spec.defaults is immutable after bootstrap; change the settings of / instead
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.defaults) == has(oldSelf.spec.defaults) && (!has(self.spec.defaults) || self.spec.defaults == oldSelf.spec.defaults)'
-        - message: spec.restoreFrom holds for the beginning of a cluster and cannot be changed any more
+        - message: spec.restoreFrom is immutable after bootstrap
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.restoreFrom) == has(oldSelf.spec.restoreFrom) && (!has(self.spec.restoreFrom) || self.spec.restoreFrom == oldSelf.spec.restoreFrom)'
         - message: 'spec.storage.size: volumes cannot shrink'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0'
-        - message: 'spec.storage.storageClassName cannot be changed any more: back the cluster up, and restore it into a new one'
+        - message: 'spec.storage.storageClassName is immutable after bootstrap: back the cluster up, and restore it into a new one'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName)'
     served: true
     storage: true
@@ -3088,15 +3180,15 @@ spec:
                 description: The cluster to log in to.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfmanCluster`.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                     type: string
                   namespace:
                     description: |-
-                      Its Kubernetes namespace; that of the object when not given. Another one must have delegated the path to the object's:
-                      `spec.delegations` of the cluster.
+                      Kubernetes namespace of the `ConfmanCluster`. A cluster in another namespace must list this one in
+                      `spec.delegations`. Default: this object's namespace.
                     maxLength: 63
                     minLength: 1
                     nullable: true
@@ -3116,26 +3208,26 @@ spec:
                 properties:
                   groups:
                     default: []
-                    description: The groups that count in the cluster.
+                    description: The user's groups that match the cluster's `identity.groups`.
                     items:
                       maxLength: 256
                       type: string
                     maxItems: 256
                     type: array
                   keyId:
-                    description: The stamp key that made `mac`.
+                    description: ID of the stamp key that computed `mac`.
                     maxLength: 64
                     type: string
                   mac:
-                    description: Shows admission that it wrote these fields itself.
+                    description: MAC by which admission verifies that it wrote these fields.
                     maxLength: 256
                     type: string
                   time:
-                    description: When, RFC 3339.
+                    description: Time of the login, in RFC 3339.
                     maxLength: 40
                     type: string
                   uid:
-                    description: User id, where there is one.
+                    description: User UID, if any.
                     maxLength: 256
                     nullable: true
                     type: string
@@ -3228,10 +3320,10 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A request to publish a change of one key, or of several at once. Creating it is submitting it; others approve it in its status.
+        description: A request to publish a change of one key, or of several atomically. Creating it submits it; reviewers approve it in its status.
         properties:
           spec:
-            description: A request to publish one change.
+            description: The requested change. Immutable.
             properties:
               binary:
                 description: 'The value as bytes in base64: at most 131072 bytes decoded.'
@@ -3239,7 +3331,9 @@ spec:
                 nullable: true
                 type: string
               changes:
-                description: 'A change set, in place of `key` and the fields of its change: 1 to 2000 keys that are published together or not at all.'
+                description: |-
+                  A change set: 1 to 2000 keys that are published atomically. Use it instead of `key`, `operation` and the value
+                  fields.
                 items:
                   description: The change of one key in a change set.
                   properties:
@@ -3249,11 +3343,13 @@ spec:
                       nullable: true
                       type: string
                     draft:
-                      description: 'A draft that was written over HTTP, instead of a value: also the way for values that are too large for an object.'
+                      description: Publishes a draft that was written over HTTP. Use it for values that are too large for a Kubernetes object.
                       nullable: true
                       properties:
                         digest:
-                          description: 'Digest of its value, as the node answered it: `sha256:` and 64 hex digits. A draft that was changed since is another.'
+                          description: |-
+                            Digest of the draft's value, as the node returned it: `sha256:` and 64 hex digits. It no longer matches once the
+                            draft changes.
                           maxLength: 71
                           pattern: ^sha256:[0-9a-f]{64}$
                           type: string
@@ -3261,7 +3357,9 @@ spec:
                       - digest
                       type: object
                     expectedVersion:
-                      description: The live version that the change was made against, 0 for none; whatever is live at submission when not given.
+                      description: |-
+                        The live version that the change is based on; 0 if the key must not exist. Default: the live version at
+                        submission.
                       format: int64
                       minimum: 0.0
                       nullable: true
@@ -3278,14 +3376,14 @@ spec:
                       minLength: 1
                       type: string
                     operation:
-                      description: '`Put` (default), `Delete` or `Rollback`.'
+                      description: '`Put`, `Delete` or `Rollback`. Default: `Put`.'
                       enum:
                       - Put
                       - Delete
                       - Rollback
                       type: string
                     secretRef:
-                      description: 'The value as the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`: at most 2048 bytes.'
+                      description: 'The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.'
                       maxLength: 2048
                       nullable: true
                       pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
@@ -3296,7 +3394,7 @@ spec:
                       nullable: true
                       type: string
                     toVersion:
-                      description: The version to go back to; of operation `Rollback` only.
+                      description: The version to roll back to. Only for `Rollback`.
                       format: int64
                       minimum: 1.0
                       nullable: true
@@ -3316,7 +3414,7 @@ spec:
                 nullable: true
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfigSet`.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -3324,11 +3422,13 @@ spec:
                 - name
                 type: object
               draft:
-                description: 'A draft that was written over HTTP, instead of a value: also the way for values that are too large for an object.'
+                description: Publishes a draft that was written over HTTP. Use it for values that are too large for a Kubernetes object.
                 nullable: true
                 properties:
                   digest:
-                    description: 'Digest of its value, as the node answered it: `sha256:` and 64 hex digits. A draft that was changed since is another.'
+                    description: |-
+                      Digest of the draft's value, as the node returned it: `sha256:` and 64 hex digits. It no longer matches once the
+                      draft changes.
                     maxLength: 71
                     pattern: ^sha256:[0-9a-f]{64}$
                     type: string
@@ -3336,7 +3436,9 @@ spec:
                 - digest
                 type: object
               expectedVersion:
-                description: The live version that the change was made against, 0 for none; whatever is live at submission when not given.
+                description: |-
+                  The live version that the change is based on; 0 if the key must not exist. Default: the live version at
+                  submission.
                 format: int64
                 minimum: 0.0
                 nullable: true
@@ -3355,7 +3457,7 @@ spec:
                 description: The `ConfigNamespace` in the same Kubernetes namespace.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfigNamespace`.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -3364,7 +3466,7 @@ spec:
                 - name
                 type: object
               onBehalfOf:
-                description: User names that it was made on behalf of; they may not approve it.
+                description: User names of the people on whose behalf it is submitted. They cannot approve it.
                 items:
                   maxLength: 256
                   minLength: 1
@@ -3373,24 +3475,24 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               operation:
-                description: 'What to do with it: `Put` a new value, `Delete` it, or `Rollback` to an earlier version.'
+                description: '`Put` a new value, `Delete` the key, or `Rollback` to an earlier version.'
                 enum:
                 - Put
                 - Delete
                 - Rollback
                 type: string
               reason:
-                description: 'Why: at most 2048 bytes.'
+                description: 'Reason for the change: at most 2048 bytes.'
                 maxLength: 2048
                 nullable: true
                 type: string
               requestedBy:
-                description: Who asked, as the API server authenticated them. Written by admission only.
+                description: The requester, as the API server authenticated them. Written by admission only.
                 nullable: true
                 properties:
                   clusterId:
                     default: ''
-                    description: The cluster it is for.
+                    description: ID of the cluster that the stamp is valid for.
                     maxLength: 64
                     type: string
                   groups:
@@ -3402,12 +3504,12 @@ spec:
                     type: array
                   keyId:
                     default: ''
-                    description: The key that signed.
+                    description: ID of the stamp key.
                     maxLength: 64
                     type: string
                   nonce:
                     default: ''
-                    description: 'Makes it usable once: 32 hex digits.'
+                    description: 'Nonce that prevents replay: 32 hex digits.'
                     maxLength: 32
                     type: string
                   signature:
@@ -3422,11 +3524,11 @@ spec:
                     type: string
                   time:
                     default: ''
-                    description: When.
+                    description: Time of submission.
                     maxLength: 32
                     type: string
                   uid:
-                    description: User id, where there is one.
+                    description: User UID, if any.
                     maxLength: 256
                     nullable: true
                     type: string
@@ -3439,7 +3541,7 @@ spec:
                 - username
                 type: object
               secretRef:
-                description: 'The value as the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`: at most 2048 bytes.'
+                description: 'The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.'
                 maxLength: 2048
                 nullable: true
                 pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
@@ -3450,7 +3552,7 @@ spec:
                 nullable: true
                 type: string
               toVersion:
-                description: The version to go back to; of operation `Rollback` only.
+                description: The version to roll back to. Only for `Rollback`.
                 format: int64
                 minimum: 1.0
                 nullable: true
@@ -3474,13 +3576,13 @@ spec:
           status:
             default:
               reviews: []
-            description: The inbox of reviewers, and the mirror of what the Raft log says.
+            description: The reviews, and the state of the request in the Raft log.
             properties:
               baseVersions:
                 additionalProperties:
                   format: int64
                   type: integer
-                description: 'Of a change set: the keys that it changes, each with the version that it was made against.'
+                description: 'For a change set: map of each changed key to the version that its change is based on.'
                 maxProperties: 2000
                 nullable: true
                 type: object
@@ -3524,19 +3626,19 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               countedApprovals:
-                description: Approvals that count.
+                description: Number of valid approvals so far.
                 format: int32
                 nullable: true
                 type: integer
               diff:
                 description: |-
-                  What it changes, for people: lines that begin with `-` (goes), `+` (comes) or a space. Secrets are not shown. At most
-                  16 KiB; the last line says if there is more.
+                  The change as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are masked. Truncated at
+                  16 KiB, which the last line then says.
                 maxLength: 16384
                 nullable: true
                 type: string
               digest:
-                description: 'What an approval binds to: cluster, path, key, operation, value and base version.'
+                description: Digest of the cluster, path, key, operation, value and base version. A review must give it as `reviewedDigest`.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -3548,7 +3650,7 @@ spec:
                 maxItems: 64
                 type: array
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: The `metadata.generation` that this status describes.
                 format: int64
                 nullable: true
                 type: integer
@@ -3558,12 +3660,12 @@ spec:
                 nullable: true
                 type: integer
               recorded:
-                description: Every step with its place in the Raft log, oldest first.
+                description: The request's history with Raft log positions, oldest first.
                 items:
-                  description: One recorded step.
+                  description: A step in the request's history.
                   properties:
                     actor:
-                      description: In whose name.
+                      description: Who took the step.
                       type: string
                     index:
                       description: Raft index.
@@ -3577,7 +3679,7 @@ spec:
                       format: int64
                       type: integer
                     time:
-                      description: When.
+                      description: Time of the step.
                       type: string
                   required:
                   - actor
@@ -3589,29 +3691,29 @@ spec:
                 maxItems: 64
                 type: array
               refusedReviews:
-                description: Reviews that the cluster refused, with the reason.
+                description: Reviews that the nodes refused, with the reason.
                 items:
-                  description: A review that the cluster refused.
+                  description: A review that the nodes refused.
                   properties:
                     decision:
-                      description: What they decided.
+                      description: The decision that was refused.
                       maxLength: 32
                       type: string
                     message:
-                      description: The rule in words.
+                      description: Human-readable explanation.
                       maxLength: 1024
                       type: string
                     reason:
-                      description: Name of the rule that said no, such as `SelfApproval`.
+                      description: Machine-readable reason, such as `SelfApproval`.
                       maxLength: 64
                       type: string
                     reviewedAt:
-                      description: 'Time of the review''s stamp: tells a review that is given again from the one before.'
+                      description: Time of the review's stamp, which distinguishes a repeated review from the earlier one.
                       maxLength: 32
                       nullable: true
                       type: string
                     reviewer:
-                      description: Who.
+                      description: The reviewer's user name.
                       maxLength: 256
                       type: string
                   required:
@@ -3626,23 +3728,25 @@ spec:
                 - reviewer
                 x-kubernetes-list-type: map
               requiredApprovals:
-                description: Approvals needed.
+                description: Number of approvals required.
                 format: int32
                 nullable: true
                 type: integer
               reviews:
                 default: []
-                description: 'The inbox: each reviewer adds one entry, in their own name.'
+                description: Reviews. Each reviewer adds one entry in their own name.
                 items:
                   description: One person's review.
                   properties:
                     comment:
-                      description: 'Why: at most 2048 bytes.'
+                      description: 'Review comment: at most 2048 bytes.'
                       maxLength: 2048
                       nullable: true
                       type: string
                     decision:
-                      description: '`Approve`, `Reject`, `Publish` what is approved where the namespace waits for that, or by the requester `Withdraw`.'
+                      description: |-
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
+                        only).
                       enum:
                       - Approve
                       - Reject
@@ -3650,21 +3754,21 @@ spec:
                       - Withdraw
                       type: string
                     reviewedDigest:
-                      description: '`status.digest` of what was reviewed.'
+                      description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
                       maxLength: 71
                       minLength: 1
                       type: string
                     reviewer:
-                      description: Own user name.
+                      description: The reviewer's own Kubernetes user name.
                       maxLength: 256
                       minLength: 1
                       type: string
                     stamp:
-                      description: Written by admission only.
+                      description: Attestation of the reviewer's identity and of this review. Written by admission only.
                       nullable: true
                       properties:
                         clusterId:
-                          description: The cluster it is for.
+                          description: ID of the cluster that the stamp is valid for.
                           maxLength: 64
                           type: string
                         groups:
@@ -3675,7 +3779,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: The key that signed.
+                          description: ID of the stamp key.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -3683,7 +3787,7 @@ spec:
                           maxLength: 64
                           type: string
                         requester:
-                          description: Its requester.
+                          description: Requester of the reviewed change.
                           maxLength: 256
                           type: string
                         signature:
@@ -3691,11 +3795,11 @@ spec:
                           maxLength: 88
                           type: string
                         time:
-                          description: When.
+                          description: Time of the review.
                           maxLength: 32
                           type: string
                         uid:
-                          description: User id, where there is one.
+                          description: User UID, if any.
                           maxLength: 256
                           nullable: true
                           type: string
@@ -3724,21 +3828,23 @@ spec:
                 - reviewer
                 x-kubernetes-list-type: map
               state:
-                description: '`PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`; none until the cluster has it.'
+                description: |-
+                  `PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`. Unset until the nodes accept
+                  the request.
                 maxLength: 32
                 nullable: true
                 type: string
               violations:
-                description: 'What the schema does not allow, where that is why it goes no further: the first 50.'
+                description: 'The schema violations that block the request: the first 50.'
                 items:
-                  description: Something that the schema does not allow.
+                  description: A schema violation.
                   properties:
                     message:
                       description: What is wrong.
                       maxLength: 1024
                       type: string
                     pointer:
-                      description: Where, as a JSON pointer whose first part is the key; empty where the namespace as a whole is meant.
+                      description: JSON pointer to the invalid value, starting with the key. Empty if the violation concerns the whole namespace.
                       maxLength: 1024
                       type: string
                   required:
@@ -3748,7 +3854,7 @@ spec:
                 maxItems: 50
                 type: array
               warnings:
-                description: 'What looks like a mistake, such as a `.yaml` key that does not parse. Once it is decided: as last seen before that.'
+                description: Likely mistakes, such as a `.yaml` key that does not parse. A finished request keeps its last warnings.
                 items:
                   description: Something about the change of one key that is probably a mistake.
                   properties:

@@ -11,15 +11,15 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Affinity {
-    /// On which Kubernetes nodes.
+    /// Node affinity, as in a pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub node_affinity: Option<NodeAffinity>,
-    /// Near which pods.
+    /// Pod affinity, as in a pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub pod_affinity: Option<PodAffinity>,
-    /// Far from which pods.
+    /// Pod anti-affinity, as in a pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub pod_anti_affinity: Option<PodAffinity>,
@@ -29,11 +29,11 @@ pub struct Affinity {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeAffinity {
-    /// Without such a node a pod waits.
+    /// Hard requirement: a pod stays pending until a Kubernetes node matches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub required_during_scheduling_ignored_during_execution: Option<NodeSelector>,
-    /// Preferences, which are added up.
+    /// Preferences. The scheduler adds up the weights of those that match.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), dive)]
     pub preferred_during_scheduling_ignored_during_execution: Vec<PreferredNode>,
@@ -43,50 +43,50 @@ pub struct NodeAffinity {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeSelector {
-    /// The terms.
+    /// Node selector terms; at least one must match.
     #[garde(length(min = 1, max = 16), dive)]
     pub node_selector_terms: Vec<NodeTerm>,
 }
 
-/// What a Kubernetes node must be like; an empty term matches none.
+/// Requirements that must all match. An empty term matches no Kubernetes node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeTerm {
-    /// Its labels.
+    /// Requirements on node labels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 32), dive)]
     pub match_expressions: Vec<NodeRequirement>,
-    /// Its fields: `metadata.name` only.
+    /// Requirements on node fields: `metadata.name` only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 32), dive)]
     pub match_fields: Vec<NodeRequirement>,
 }
 
-/// One requirement of a [`NodeTerm`].
+/// A node selector requirement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct NodeRequirement {
-    /// Label or field.
+    /// Label key or field name.
     #[garde(length(chars, min = 1, max = 317))]
     pub key: String,
-    /// How it compares with `values`.
+    /// Relationship of the key to `values`.
     #[schemars(extend("enum" = ["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"]))]
     pub operator: String,
-    /// None for `Exists` and `DoesNotExist`, one number for `Gt` and `Lt`.
+    /// Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 64), inner(length(chars, max = 253)))]
     pub values: Vec<String>,
 }
 
-/// A preference for Kubernetes nodes.
+/// A weighted node selector term.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct PreferredNode {
-    /// How much it counts.
+    /// Weight: 1 to 100.
     #[garde(range(min = 1, max = 100))]
     pub weight: i32,
-    /// What is preferred.
+    /// The preferred node selector term.
     #[garde(dive)]
     pub preference: NodeTerm,
 }
@@ -95,45 +95,45 @@ pub struct PreferredNode {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct PodAffinity {
-    /// Without such a place a pod waits.
+    /// Hard requirements: a pod stays pending until all are met.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), dive)]
     pub required_during_scheduling_ignored_during_execution: Vec<PodTerm>,
-    /// Preferences, which are added up.
+    /// Preferences. The scheduler adds up the weights of those that match.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), dive)]
     pub preferred_during_scheduling_ignored_during_execution: Vec<PreferredPods>,
 }
 
-/// Pods, and what counts as the same place.
+/// A set of pods and a topology domain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct PodTerm {
-    /// Which pods; none when not given. Those of this cluster have the label `app.kubernetes.io/instance` with its name.
+    /// Selects the pods. This cluster's pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub label_selector: Option<LabelSelector>,
-    /// Label of Kubernetes nodes whose values are the places, such as `kubernetes.io/hostname`.
+    /// Node label that defines the topology domains, such as `kubernetes.io/hostname`.
     #[garde(length(chars, min = 1, max = 317))]
     pub topology_key: String,
-    /// Kubernetes namespaces of the pods; that of the cluster when neither this nor `namespaceSelector` is given.
+    /// Kubernetes namespaces of the pods. Default: the cluster's, unless `namespaceSelector` is set.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 32), inner(length(chars, min = 1, max = 63)))]
     pub namespaces: Vec<String>,
-    /// The same by labels; an empty one selects all.
+    /// Selects those namespaces by label. An empty selector matches all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub namespace_selector: Option<LabelSelector>,
 }
 
-/// A preference for, or against, being near pods.
+/// A weighted pod affinity term.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct PreferredPods {
-    /// How much it counts.
+    /// Weight: 1 to 100.
     #[garde(range(min = 1, max = 100))]
     pub weight: i32,
-    /// Near which pods.
+    /// The preferred pod affinity term.
     #[garde(dive)]
     pub pod_affinity_term: PodTerm,
 }
@@ -143,28 +143,28 @@ pub struct PreferredPods {
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct LabelSelector {
-    /// Labels and their values.
+    /// Labels that must all match.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub match_labels: BTreeMap<String, String>,
-    /// Requirements of labels.
+    /// Label selector requirements that must all match.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 32), dive)]
     pub match_expressions: Vec<LabelRequirement>,
 }
 
-/// One requirement of a [`LabelSelector`].
+/// A label selector requirement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct LabelRequirement {
-    /// The label.
+    /// Label key.
     #[garde(length(chars, min = 1, max = 317))]
     pub key: String,
-    /// How it compares with `values`.
+    /// Relationship of the key to `values`.
     #[schemars(extend("enum" = ["In", "NotIn", "Exists", "DoesNotExist"]))]
     pub operator: String,
-    /// None for `Exists` and `DoesNotExist`.
+    /// Empty for `Exists` and `DoesNotExist`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 64), inner(length(chars, max = 63)))]
     pub values: Vec<String>,

@@ -10,14 +10,14 @@ use crate::tls::SecretRef;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Backup {
-    /// Where they go.
+    /// Bucket or shared volume that stores the backups.
     #[garde(dive)]
     pub destination: BackupPlace,
-    /// Seconds between two backups; 0 takes them on demand only. Default a day.
+    /// Seconds between backups; 0 means on demand only. Default: 86400 (daily).
     #[serde(default = "a_day")]
     #[garde(range(min = 0, max = 31_536_000))]
     pub interval_seconds: i64,
-    /// How many are kept: 1 to 1000. Default 7.
+    /// Number of backups to retain: 1 to 1000. Default: 7.
     #[serde(default = "seven")]
     #[garde(range(min = 1, max = 1000))]
     pub keep: i32,
@@ -27,20 +27,20 @@ pub struct Backup {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct RestoreFrom {
-    /// Where the backups are.
+    /// Bucket or shared volume that holds the backups.
     #[garde(dive)]
     pub source: BackupPlace,
-    /// Id of the cluster that they are of; needed where there are backups of several.
+    /// ID of the cluster that was backed up. Required if the source has backups of several clusters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^[A-Za-z0-9_-]+$"))]
     #[garde(length(chars, min = 1, max = 64))]
     pub cluster_id: Option<String>,
-    /// Name of the backup; the newest when not given.
+    /// Name of the backup. Default: the latest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^[A-Za-z0-9._:-]+$"))]
     #[garde(length(chars, min = 1, max = 128))]
     pub name: Option<String>,
-    /// Restore everything up to this log index and nothing after it; all of the backup when not given.
+    /// Point-in-time recovery: restore up to and including this log index. Default: the whole backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1))]
     pub at_index: Option<i64>,
@@ -57,8 +57,8 @@ pub struct RestoreFrom {
         "message": "url names no storage account: write az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX, or put AZURE_STORAGE_ACCOUNT_NAME in the Secret of credentialsSecretRef"}
 ]))]
 pub struct BackupPlace {
-    /// `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///FOLDER`
-    /// with `claimName`.
+    /// `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
+    /// `file:///DIRECTORY` with `claimName`.
     #[garde(length(chars, min = 1, max = 1024))]
     pub url: String,
     /// Secret in the same Kubernetes namespace whose entries are environment variables for the bucket, such as
@@ -67,7 +67,7 @@ pub struct BackupPlace {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub credentials_secret_ref: Option<SecretRef>,
-    /// `PersistentVolumeClaim` (`ReadWriteMany`) that is mounted at the folder of the url.
+    /// `PersistentVolumeClaim` (`ReadWriteMany`) that every node mounts at the directory of a `file:` URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 253))]
     pub claim_name: Option<String>,

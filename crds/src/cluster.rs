@@ -22,7 +22,7 @@ use crate::schema;
 use crate::tls::{SecretRef, Tls};
 use crate::workflow::{HistoryRetention, Workflow};
 
-/// A cluster of Confman nodes.
+/// The desired state of a cluster.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
@@ -37,15 +37,15 @@ use crate::workflow::{HistoryRetention, Workflow};
     validation = Rule::new("self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 50")
         .message("metadata.name: a cluster's Services and pods are named after it, so it must be a DNS label that begins with a letter, of at most 50 characters"),
     validation = fixed("adoptClusterId")
-        .message("spec.adoptClusterId says which cluster this is, and cannot be changed any more"),
+        .message("spec.adoptClusterId is immutable after bootstrap"),
     validation = fixed("defaults")
-        .message("spec.defaults holds from bootstrap on and cannot be changed any more; change the settings of / instead"),
+        .message("spec.defaults is immutable after bootstrap; change the settings of / instead"),
     validation = fixed("restoreFrom")
-        .message("spec.restoreFrom holds for the beginning of a cluster and cannot be changed any more"),
+        .message("spec.restoreFrom is immutable after bootstrap"),
     validation = from_bootstrap_on("quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0")
         .message("spec.storage.size: volumes cannot shrink"),
     validation = fixed("storage.storageClassName")
-        .message("spec.storage.storageClassName cannot be changed any more: back the cluster up, and restore it into a new one"),
+        .message("spec.storage.storageClassName is immutable after bootstrap: back the cluster up, and restore it into a new one"),
     printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].status"}"#,
     printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason"}"#,
     printcolumn = r#"{"name":"Nodes","type":"integer","jsonPath":".spec.replicas"}"#,
@@ -56,120 +56,124 @@ use crate::workflow::{HistoryRetention, Workflow};
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct ConfmanClusterSpec {
-    /// Number of nodes: 1, 3, 5 or 7. Nodes join and leave one at a time, while the cluster works.
+    /// Number of nodes: 1, 3, 5 or 7. The operator adds and removes nodes one at a time, without downtime. Default: 3.
     #[serde(default = "three")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self in [1, 3, 5, 7]", "message": "replicas must be 1, 3, 5 or 7: an even number tolerates no more failures"}
     ]))]
     pub replicas: i32,
-    /// Image of `confman-node`. Defaults to the operator's node image when the cluster is created; omitting it later keeps `status.image`.
+    /// Container image of `confman-node`. Default: the operator's node image when the cluster is created; omitting it
+    /// later keeps `status.image`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     // Empty means omitted; only the API server can tell it from an explicit "".
     #[schemars(length(min = 1, max = 512))]
     pub image: String,
-    /// Secrets with the credentials of the image's registry, as in a pod: at most 16.
+    /// Image pull Secrets, as in a pod: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     #[garde(length(max = 16), dive)]
     pub image_pull_secrets: Vec<SecretRef>,
-    /// Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64. Once the cluster exists, a change counts in
-    /// the name of a present one, and waits for another where somebody is added.
+    /// Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64. After bootstrap, only a root
+    /// admin can change the list, and an addition needs another root admin's approval.
     #[garde(length(min = 1, max = 64), inner(length(chars, min = 1, max = 320)))]
     pub root_admins: Vec<String>,
-    /// What holds where nothing else is said.
+    /// Initial workflow and history retention of `/`. Immutable after bootstrap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub defaults: Option<Defaults>,
-    /// What can authenticate people and workloads. Once the cluster exists, a change counts in the name of an admin of `/`, and
-    /// waits for another.
+    /// Authentication of people and workloads: OIDC issuers, client certificates and identity rules. After bootstrap,
+    /// only a root admin can change it, with another root admin's approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub identity: Option<Identity>,
-    /// Which other Kubernetes namespaces may declare which config namespaces: at most 256; without an entry only this one may.
-    /// Once the cluster exists, a change counts in the name of an admin of `/`, and waits for another where something is added.
+    /// Which other Kubernetes namespaces may manage which config namespaces: at most 256. After bootstrap, only a root
+    /// admin can change the list, and an addition needs another root admin's approval. Default: only the cluster's own
+    /// Kubernetes namespace.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["kubernetesNamespace"]))]
     #[garde(length(max = 256), dive)]
     pub delegations: Vec<Delegation>,
-    /// The volume of each node. It can grow, where its storage class lets it.
+    /// The persistent volume of each node.
     #[serde(default)]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "has(self.storageClassName) || !has(oldSelf.storageClassName)",
-            "message": "storage.storageClassName can be replaced and not taken away: write the name of the default class"}
+            "message": "storage.storageClassName cannot be removed: set it to the name of the default storage class"}
     ]))]
     #[garde(dive)]
     pub storage: Storage,
-    /// What becomes of the volumes.
+    /// Retention and replacement of the persistent volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub volumes: Option<Volumes>,
-    /// Resources of each node's container.
+    /// CPU and memory requests and limits of each node's container.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
-    /// Where the pods may run.
+    /// Pod scheduling. Default: pods spread across the available hosts and zones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub placement: Option<Placement>,
-    /// Labels and annotations of what the operator makes for the cluster.
+    /// Extra labels and annotations for the objects that the operator creates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<ObjectMetadata>,
-    /// Annotations of the nodes' `ServiceAccount`, by which clouds give pods their rights: at most 32. Pods that run keep the rights that
-    /// they began with.
+    /// Annotations of the nodes' `ServiceAccount`, for cloud workload identity: at most 32. Running pods keep the
+    /// identity that they started with.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub service_account_annotations: BTreeMap<String, String>,
-    /// Settings of the Raft log.
+    /// Raft snapshots, log retention and election timing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub raft: Option<RaftSettings>,
-    /// Limits of the nodes.
+    /// Disk, login, connection and watch limits of each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub limits: Option<NodeLimits>,
-    /// Reverse proxies in front of the nodes, and the proxy for their outgoing requests.
+    /// Trusted reverse proxies, the egress proxy and the console's URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub network: Option<NetworkSettings>,
-    /// How the nodes send webhooks.
+    /// Networks that webhooks may and may not connect to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub webhooks: Option<WebhookSettings>,
-    /// Logs and spans of the nodes.
+    /// Logging and tracing. Nodes always serve Prometheus metrics on port 9090.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub observability: Option<Observability>,
-    /// While this is true, the operator changes no members, pods, volumes or other objects of the cluster. It still renews certificates,
-    /// stamp keys and `ServiceAccount` signing keys.
+    /// Pauses reconciliation: the operator changes no members, pods, volumes or other objects of the cluster. It still
+    /// rotates certificates, stamp keys and `ServiceAccount` signing keys. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
-    /// Who may call the nodes over HTTP.
+    /// API keys and `ServiceAccount` token verification for the HTTP API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub auth: Option<Auth>,
-    /// TLS on the port for clients; plain HTTP when not given.
+    /// TLS on the client port; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
+    /// Default: plain HTTP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub tls: Option<Tls>,
-    /// Secret whose entry `keys` has the keys that seal secret values: lines of `NAME:BASE64` of 32 random bytes, the first seals,
-    /// all open. Without it, values that have to be sealed are refused.
+    /// Secret with the encryption keys for secret values. Its `keys` entry has `NAME:BASE64` lines of 32 random bytes;
+    /// the first encrypts and all decrypt. Without it, nodes reject values that need encryption.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub encryption_key_secret_ref: Option<SecretRef>,
-    /// The `PublishRequest` objects for this cluster.
+    /// Cleanup of finished `PublishRequest` objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub requests: Option<Requests>,
-    /// Backups, by a schedule; none are taken when not given.
+    /// Scheduled backups, taken by the leader; see `docs/operations/backup-and-recovery.md`. Default: no backups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub backup: Option<Backup>,
-    /// Backup of another cluster that this one begins with, instead of `rootAdmins`, `defaults` and `identity`: those are as they
-    /// were. Open requests are withdrawn. Cannot be changed once the cluster exists.
+    /// Bootstraps this cluster from a backup of another. `rootAdmins`, `defaults` and `identity` come from the backup,
+    /// and open requests are withdrawn. Immutable after bootstrap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub restore_from: Option<RestoreFrom>,
-    /// Id of the cluster whose Secrets and volumes a deleted object of this name has left: this one goes on with it, with all that it
-    /// has. `rootAdmins`, `defaults` and `identity` are as they were. It stays in the spec, and cannot be changed once the cluster works.
+    /// ID of a deleted cluster of this name whose retained Secrets and volumes this one adopts, with all data. The
+    /// stored `rootAdmins`, `defaults` and `identity` stay in effect. Keep it in the spec; it is immutable once the
+    /// cluster runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-[0-9]+)?$"))]
     #[garde(length(chars, max = 64))]
@@ -197,11 +201,11 @@ fn from_bootstrap_on(rule: &str) -> Rule {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Defaults {
-    /// Floor of every namespace's workflow; approval by one other person when not given.
+    /// Workflow of `/`; no namespace can have a looser one. Default: one approval by another person.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub workflow: Option<Workflow>,
-    /// How long superseded versions stay where no namespace says it; for ever when not given.
+    /// Retention of old versions in namespaces that set none. Default: keep all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub history_retention: Option<HistoryRetention>,
@@ -211,12 +215,12 @@ pub struct Defaults {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Storage {
-    /// Size, such as `10Gi`. Default `10Gi`.
+    /// Volume size. It can grow if the storage class allows volume expansion, and cannot shrink. Default: `10Gi`.
     #[serde(default = "ten_gibibytes")]
     #[schemars(regex(pattern = r"^[0-9]+(\.[0-9]+)?([KMGTPE]i|[kMGTPE])?$"))]
     #[garde(length(chars, min = 1, max = 32))]
     pub size: String,
-    /// Storage class; the default one when not given.
+    /// Storage class. Immutable after bootstrap. Default: the default storage class of Kubernetes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 253))]
     pub storage_class_name: Option<String>,
@@ -239,11 +243,11 @@ fn ten_gibibytes() -> String {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Resources {
-    /// What a node is guaranteed, by resource.
+    /// Resource requests, as in a container.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "schema::quantities")]
     pub requests: BTreeMap<String, Quantity>,
-    /// What a node may use, by resource.
+    /// Resource limits, as in a container.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "schema::quantities")]
     pub limits: BTreeMap<String, Quantity>,
@@ -253,18 +257,20 @@ pub struct Resources {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Auth {
-    /// Secret with one entry an API key: its name, and `sha256:<hex>` of its text (`confman-node keys`). `NAME-api-keys`, if there is
-    /// one, when not given.
+    /// Secret with one entry per API key: the key's name, and `sha256:HEX` of its text (`confman-node keys`). Default:
+    /// `CLUSTER-api-keys`, if it exists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub api_keys_secret_ref: Option<SecretRef>,
-    /// Whether nodes ask the issuer of `ServiceAccount` tokens about signing keys that the operator has not yet delivered. Default `Auto`.
+    /// See [`KeyDiscovery`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(skip)]
     pub service_account_key_discovery: Option<KeyDiscovery>,
 }
 
-/// Which issuer of `ServiceAccount` tokens nodes ask about unknown signing keys.
+/// Whether nodes use OIDC discovery for `ServiceAccount` signing keys that the operator has not yet delivered.
+/// `Auto`: only from issuers hosted by EKS, GKE and AKS. `Always`: from any issuer with a publicly trusted
+/// certificate; whoever controls its URL can sign tokens. `Never`: from none. Default: `Auto`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum KeyDiscovery {
     /// Only the issuers that EKS, GKE and AKS host.
@@ -275,30 +281,30 @@ pub enum KeyDiscovery {
     Never,
 }
 
-/// What the operator sees of a cluster.
+/// The observed state of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfmanClusterStatus {
-    /// Generation of the spec that this status is about.
+    /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Reconciling`, `Stalled`, `Available` (a majority serves), `AdmissionEnforced` (policies and webhook are as
-    /// installed; nothing that people write is relayed while they are not), `BackupSucceeded`, `GovernancePending`,
-    /// `GovernanceDiffers`, `IdentityRules` (only people can approve).
+    /// `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum), `AdmissionEnforced` (the
+    /// admission policies and webhook are intact; otherwise the operator forwards no requests or reviews),
+    /// `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (only people can approve).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
     /// The replicated cluster version, which enables new features once every node supports them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_version: Option<i32>,
-    /// Identity of the cluster in its log; set once, when it is bootstrapped.
+    /// ID of the cluster in its Raft log; set once, at bootstrap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub cluster_id: Option<String>,
     /// Node image in use. It stays in effect while `spec.image` is omitted, also across operator upgrades.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
-    /// Pod that leads.
+    /// Name of the leader's pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
     /// Raft term.
@@ -308,28 +314,30 @@ pub struct ConfmanClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     pub members: Vec<Member>,
-    /// Pods that serve.
+    /// Number of ready pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready_replicas: Option<i32>,
-    /// Where pods of this Kubernetes read, as a URL.
+    /// URL of the HTTP API for clients inside Kubernetes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
-    /// Looser `rootAdmins`, `identity` or `delegations` that wait for another admin of `/`; what was in force still is.
+    /// A change that loosens `rootAdmins`, `identity` or `delegations` and awaits another root admin's approval. The
+    /// previous settings stay in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance: Option<PendingGovernance>,
-    /// The inbox: each admin of `/` who agrees to `governance` or not adds one entry, in their own name.
+    /// Reviews of `governance`. Each root admin approves or rejects it by adding one entry in their own name.
     #[serde(default)]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub reviews: Vec<Review>,
-    /// Reviews that the cluster refused, with the reason.
+    /// Reviews that the nodes refused, with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
-    /// Digest of the governance stamp in force.
+    /// Digest of the stamp (signed attestation) of the governance in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub governance_stamp: Option<String>,
-    /// Digest of the signed stamp in force, if the annotation holds its MAC. The next stamp names it as its predecessor.
+    /// Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
+    /// predecessor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub signed_governance_stamp: Option<String>,
@@ -339,16 +347,16 @@ pub struct ConfmanClusterStatus {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Member {
-    /// Its pod.
+    /// Pod name.
     pub name: String,
-    /// Random identity on its volume, decimal.
+    /// Random node ID stored on its volume, in decimal.
     pub id: String,
     /// `Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.
     pub role: String,
-    /// Log index up to which it is known to have what the leader has; looked at once a minute.
+    /// Highest log index known to be replicated to this member; refreshed once a minute.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub matched_index: Option<i64>,
-    /// Version of the program, where the node answers.
+    /// Version of `confman-node`, if the node is reachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
 }

@@ -12,7 +12,7 @@ use crate::publish_request::{NamespaceRef, RequestedBy, Warning};
 use crate::schema;
 use crate::validation::byte_limit;
 
-/// Desired values.
+/// The desired values.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
@@ -36,27 +36,27 @@ use crate::validation::byte_limit;
 ]))]
 #[garde(allow_unvalidated)]
 pub struct ConfigSetSpec {
-    /// The `ConfigNamespace` in the same Kubernetes namespace.
+    /// The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
     #[garde(dive)]
     pub namespace_ref: NamespaceRef,
-    /// Key to any JSON value without `null`. All values together may have 1 MiB, each 128 KiB.
+    /// Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "schema::any_object")]
     pub values: BTreeMap<String, serde_json::Value>,
-    /// Key to JSON text, for what Kubernetes would alter in `values`: `null` and very large numbers.
+    /// Map of key to JSON text, for what Kubernetes would alter in `values`: `null` and very large numbers.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub json_values: BTreeMap<String, String>,
-    /// Key to the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`.
+    /// Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub secret_refs: BTreeMap<String, String>,
-    /// Key to bytes in base64.
+    /// Map of key to bytes in base64.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub binary_values: BTreeMap<String, String>,
-    /// Why the values were last edited: at most 2048 bytes. Changing only this creates no request.
+    /// Reason for the last edit: at most 2048 bytes. Changing only this creates no request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(adapt(byte_limit), length(bytes, max = 2048))]
     pub reason: Option<String>,
-    /// User names of the authors of the last edit; they may not approve it. Adding one replaces an open request.
+    /// User names of the authors of the last edit, who cannot approve it. Adding one replaces an open request.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
     pub on_behalf_of: Vec<String>,
@@ -72,12 +72,12 @@ pub struct ConfigSetSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfigSetEdit {
-    /// Who made it.
+    /// Who made the edit.
     pub requested_by: RequestedBy,
     /// `spec.reason` at that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// `spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They may not approve.
+    /// `spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They cannot approve.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub contributors: Vec<String>,
     /// The keys that `prune` deletes.
@@ -89,7 +89,7 @@ pub struct ConfigSetEdit {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfigSetStatus {
-    /// Generation of the spec that this status is about.
+    /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`, `Stalled`.
@@ -99,7 +99,7 @@ pub struct ConfigSetStatus {
     /// Name of the `PublishRequest` for the last edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// Its last known state.
+    /// Last known state of that request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_state: Option<String>,
     /// `spec.edit.requestedBy.nonce` of the last edit that was published, or found live.
@@ -108,7 +108,7 @@ pub struct ConfigSetStatus {
     /// The live keys that this object has published. Only these are pruned.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub published_keys: Vec<String>,
-    /// The keys whose live value was changed from elsewhere.
+    /// The keys whose live value was changed outside this `ConfigSet`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drifted_keys: Vec<String>,
     /// The warnings of the request for the last edit.

@@ -11,8 +11,7 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Identity {
-    /// The platform that authenticates Kubernetes users, which decides the names that count as people; see
-    /// `docs/security/platforms.md`. Default: `Generic`. Clusters created by version 0.1 keep their legacy rules until this is set.
+    /// See [`IdentityPreset`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preset: Option<IdentityPreset>,
     /// ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text. That name
@@ -20,34 +19,39 @@ pub struct Identity {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 256)))]
     pub aws_roles: Vec<String>,
-    /// Issuers of bearer tokens (`OpenID` Connect), each of another URL and realm: at most 16.
+    /// OIDC issuers of JWT bearer tokens, each with a unique URL and realm: at most 16. See
+    /// `docs/security/authentication.md`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), dive)]
     pub issuers: Vec<Issuer>,
-    /// CA certificates, as PEM, whose client certificates log people in, in the realm `mtls`.
+    /// PEM CA certificates that verify people's client certificates (mutual TLS), in the realm `mtls`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 65536))]
     pub client_ca_pem: Option<String>,
-    /// Which users are people; everybody whom Kubernetes does not use itself when not given.
+    /// Which users count as people; only people can approve. Default: all but known machine and shared admin names, as
+    /// `preset` defines them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub humans: Option<Humans>,
-    /// Which groups of Kubernetes users count, as subjects in which `*` stands for any text, such as `group:payments-*`: at most 64
-    /// patterns. A user in more than 200 matching groups (64 at cluster version 1) cannot submit or review. All but `system:*` when not given.
+    /// Which Kubernetes groups Confman considers, as up to 64 patterns such as `group:payments-*`; `*` matches any
+    /// text. A user in more than 200 matching groups (64 at cluster version 1) cannot submit or review. Default: all
+    /// but `system:*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(inner(regex(pattern = r"^group:")))]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 256)))]
     pub groups: Vec<String>,
-    /// Login to person, as subjects: who logs in as the first is the second.
+    /// Map of login to person, both as subjects, so that several logins count as one person.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]
     pub aliases: BTreeMap<String, String>,
-    /// Whether callers without a credential may read, by the roles of `user:anonymous/anonymous`.
+    /// Lets unauthenticated callers read, with the roles of `user:anonymous/anonymous`. Default: false.
     #[serde(default)]
     pub anonymous_reads: bool,
 }
 
-/// A platform's user-name formats.
+/// The platform that authenticates Kubernetes users, which decides the names that count as people; see
+/// `docs/security/platforms.md`. Clusters created by version 0.1 keep their legacy rules until this is set.
+/// Default: `Generic`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum IdentityPreset {
     /// Any name that is neither a known machine nor a bare ID is a person.
@@ -69,8 +73,8 @@ pub enum IdentityPreset {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Humans {
-    /// Up to 64 `user:` patterns, or `group:` patterns whose members are all people. Default: `user:*`. Bare IDs need a group or a
-    /// pattern more specific than `user:*` and `user:REALM/*`.
+    /// Up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*` matches any text. Bare IDs
+    /// need a group or a pattern more specific than `user:*` and `user:REALM/*`. Default: `user:*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(inner(length(min = 1, max = 256)))]
     #[garde(length(max = 64))]
@@ -82,51 +86,53 @@ pub struct Humans {
     pub exclude: Option<Vec<String>>,
 }
 
-/// One issuer of bearer tokens.
+/// An OIDC issuer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Issuer {
-    /// Realm of its logins: `user:REALM/NAME`; `kubernetes` for service accounts.
+    /// Realm of its users, as in `user:REALM/NAME`; `kubernetes` for `ServiceAccount` tokens.
     #[garde(length(chars, min = 1, max = 63))]
     pub realm: String,
-    /// `iss` of its tokens, exactly: an https URL.
+    /// Issuer URL (https). It must equal the tokens' `iss` claim exactly.
     #[garde(length(chars, min = 1, max = 512))]
     pub url: String,
-    /// A token must name one of these as `aud`: 1 to 16.
+    /// Accepted values of the `aud` claim: 1 to 16.
     #[garde(length(min = 1, max = 16), inner(length(chars, min = 1, max = 256)))]
     pub audiences: Vec<String>,
-    /// Accepted signatures; RS256 and ES256 when not given.
+    /// Accepted JWT signature algorithms. Default: `RS256` and `ES256`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 9), inner(length(chars, min = 1, max = 8)))]
     pub algorithms: Vec<String>,
-    /// Claim with the name of the login; `sub` when not given.
+    /// Claim that holds the user name. Default: `sub`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 256))]
     pub username_claim: Option<String>,
-    /// Claim with the list of groups; no groups when not given.
+    /// Claim that holds the list of groups. Default: no groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 256))]
     pub groups_claim: Option<String>,
-    /// Whom it authenticates; people when not given.
+    /// See [`IssuerSubjects`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subjects: Option<IssuerSubjects>,
-    /// URL of its keys (JWKS); discovered below `url` when neither this nor `jwks` is given.
+    /// URL of its signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 512))]
     pub jwks_url: Option<String>,
-    /// Its keys themselves (JWKS, as JSON text), for an issuer that nodes cannot reach.
+    /// Its signing keys (JWKS) as JSON text, for an issuer that nodes cannot reach.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 65536))]
     pub jwks: Option<String>,
-    /// CA certificates, as PEM, for fetching the keys; the usual public ones when not given.
+    /// PEM CA certificates to trust when fetching the signing keys. Default: public CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 65536))]
     pub ca_pem: Option<String>,
-    /// With `usernameClaim: email`, whether tokens without `email_verified` are rejected. Default: true. Entra ID needs false.
+    /// With `usernameClaim: email`, whether nodes reject tokens without `email_verified`. Entra ID needs false.
+    /// Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub require_email_verified: Option<bool>,
-    /// Offers this issuer as a login in the web console.
+    /// Offers this issuer as a login in the web console, through a public OIDC client with PKCE. Register the console's
+    /// `/ui/callback` as its redirect URI.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub console: Option<ConsoleClient>,
@@ -149,7 +155,8 @@ pub struct ConsoleClient {
     pub origins: Vec<String>,
 }
 
-/// Whom an issuer authenticates.
+/// What its tokens identify: `people`, Kubernetes `serviceAccounts`, or `machines` such as CI jobs, which can
+/// submit but never approve. Default: `people`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum IssuerSubjects {

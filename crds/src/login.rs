@@ -42,21 +42,21 @@ pub struct LoginUser {
     /// User name.
     #[schemars(length(max = 256))]
     pub username: String,
-    /// User id, where there is one.
+    /// User UID, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub uid: Option<String>,
-    /// The groups that count in the cluster.
+    /// The user's groups that match the cluster's `identity.groups`.
     #[serde(default)]
     #[schemars(length(max = 256), inner(length(max = 256)))]
     pub groups: Vec<String>,
-    /// When, RFC 3339.
+    /// Time of the login, in RFC 3339.
     #[schemars(length(max = 40))]
     pub time: String,
-    /// The stamp key that made `mac`.
+    /// ID of the stamp key that computed `mac`.
     #[schemars(length(max = 64))]
     pub key_id: String,
-    /// Shows admission that it wrote these fields itself.
+    /// MAC by which admission verifies that it wrote these fields.
     #[schemars(length(max = 256))]
     pub mac: String,
 }

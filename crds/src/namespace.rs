@@ -15,13 +15,13 @@ use crate::validation::object_name;
 use crate::webhook::Webhook;
 use crate::workflow::{HistoryRetention, Schema, Workflow};
 
-/// A config namespace.
+/// The desired state of a config namespace.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
     version = "v1alpha1",
     kind = "ConfigNamespace",
-    doc = "A config namespace: a path in a Confman cluster, who holds which role there, and what a change needs.",
+    doc = "A config namespace: a path in a Confman cluster, with its roles, approval workflow, schema, webhooks and ConfigMap projections.",
     namespaced,
     status = "ConfigNamespaceStatus",
     shortname = "cns",
@@ -50,11 +50,11 @@ pub struct ConfigNamespaceSpec {
     )]
     #[garde(length(chars, min = 1, max = 512))]
     pub path: String,
-    /// A name for people: at most 128 bytes.
+    /// Human-readable name: at most 128 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 128))]
     pub display_name: Option<String>,
-    /// What it is for: at most 2048 bytes.
+    /// Free-form description: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 2048))]
     pub description: Option<String>,
@@ -62,35 +62,38 @@ pub struct ConfigNamespaceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 256))]
     pub owner: Option<String>,
-    /// Whether roles, schemas and values of the ancestors also hold here. Their workflow holds either way. Default true.
+    /// Whether the namespace inherits roles, schemas and values from its ancestors. Their workflow applies either way.
+    /// Default: true.
     #[serde(default = "inherits")]
     pub inherit: bool,
-    /// Who holds which role, as subjects: `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME` or `key:NAME`.
+    /// Role assignments: at most 256 subjects in all, each `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME`
+    /// or `key:NAME`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub roles: Option<Roles>,
-    /// What a change needs; the parent's when not given.
+    /// Approval rules for changes; see `docs/concepts/approvals.md`. Default: inherited from the parent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub workflow: Option<Workflow>,
-    /// What values must look like, beside what the schemas of the ancestors ask for.
+    /// JSON Schema that validates the values, in addition to the ancestors' schemas. Set exactly one of `inline`, `ref`
+    /// and `configMapRef`; see `docs/guides/schemas.md`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub schema: Option<Schema>,
-    /// How long superseded versions stay; the parent's when not given, else for ever.
+    /// Retention of old versions. A version is deleted only when it exceeds both limits. Default: inherited from the
+    /// parent, else keep all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub history_retention: Option<HistoryRetention>,
-    /// What goes with this object. `Retain`: nothing. `Delete`: its `ConfigMap`s, and the config namespace if nothing is in
-    /// it; published values are never deleted. Default `Retain`.
+    /// See [`DeletionPolicy`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
-    /// Who is told what happens here: at most 16.
+    /// Webhooks that receive the namespace's events: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     #[garde(length(max = 16), dive)]
     pub webhooks: Vec<Webhook>,
-    /// `ConfigMap`s that always hold the published values: at most 16.
+    /// `ConfigMap`s that the operator keeps in sync with the published values: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["configMapName"]))]
     #[garde(length(max = 16), dive)]
@@ -101,7 +104,8 @@ fn inherits() -> bool {
     true
 }
 
-/// What goes with an object.
+/// What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
+/// config namespace if it is empty. Published values are never deleted. Default: `Retain`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeletionPolicy {
     /// Nothing.
@@ -114,12 +118,12 @@ pub enum DeletionPolicy {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterRef {
-    /// Its name.
+    /// Name of the `ConfmanCluster`.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 253), custom(object_name))]
     pub name: String,
-    /// Its Kubernetes namespace; that of the object when not given. Another one must have delegated the path to the object's:
-    /// `spec.delegations` of the cluster.
+    /// Kubernetes namespace of the `ConfmanCluster`. A cluster in another namespace must list this one in
+    /// `spec.delegations`. Default: this object's namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 63), inner(custom(object_name)))]
@@ -130,73 +134,75 @@ pub struct ClusterRef {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Roles {
-    /// Read published values.
+    /// Subjects that can read published values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "set"))]
     #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
     pub viewer: Vec<String>,
-    /// Also submit changes.
+    /// Subjects that can read, and submit changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "set"))]
     #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
     pub editor: Vec<String>,
-    /// Also approve and reject changes of others.
+    /// Subjects that can read, submit, and approve or reject other people's changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "set"))]
     #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
     pub publisher: Vec<String>,
-    /// Also change roles and workflow.
+    /// Subjects that can read, submit, review, and change roles and workflow.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "set"))]
     #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
     pub admin: Vec<String>,
 }
 
-/// What the operator sees of a config namespace.
+/// The observed state of a config namespace.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfigNamespaceStatus {
-    /// Generation of the spec that this status is about.
+    /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Reconciling`, `Stalled`, and where there is something to say `GovernancePending`,
-    /// `Projected`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+    /// `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `SchemaValid`,
+    /// `RotationDue` and `WebhooksReady`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
-    /// Identity of the cluster that it is declared in: a cluster made anew knows nothing of it.
+    /// ID of the cluster in which the namespace was created. A recreated cluster has another ID and does not contain
+    /// it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub cluster_id: Option<String>,
     /// Log index of the last change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<i64>,
-    /// Keys with a published value, counted up to 10000.
+    /// Number of keys with a published value, capped at 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<i64>,
-    /// Publish requests that are not decided, also those made over HTTP; counted up to 10000.
+    /// Number of open publish requests, including those submitted over HTTP; capped at 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending_requests: Option<i64>,
-    /// The projections in force: those of the last spec that the cluster did not refuse.
+    /// The projections in effect: those of the last spec that the nodes did not reject.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub projections: Vec<Projection>,
-    /// Looser governance that waits for others to agree; what was in force still is.
+    /// A change that loosens governance and awaits approval. The previous settings stay in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance: Option<PendingGovernance>,
-    /// The inbox: each admin who agrees to `governance` or not adds one entry, in their own name.
+    /// Reviews of `governance`. Each admin approves or rejects it by adding one entry in their own name.
     #[serde(default)]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub reviews: Vec<Review>,
-    /// Reviews that the cluster refused, with the reason.
+    /// Reviews that the nodes refused, with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
-    /// Digest of the governance stamp in force.
+    /// Digest of the stamp (signed attestation) of the governance in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub governance_stamp: Option<String>,
-    /// Digest of the signed stamp in force, if the annotation holds its MAC. The next stamp names it as its predecessor.
+    /// Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
+    /// predecessor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub signed_governance_stamp: Option<String>,
@@ -206,19 +212,19 @@ pub struct ConfigNamespaceStatus {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PendingGovernance {
-    /// The publish request in the cluster that decides about it.
+    /// ID of the publish request for this change.
     #[schemars(length(max = 64))]
     pub request_id: String,
-    /// What a review binds to.
+    /// Digest of the change. A review must give it as `reviewedDigest`.
     #[schemars(length(max = 71))]
     pub digest: String,
-    /// Who asked.
+    /// Who submitted the change.
     #[schemars(length(max = 600))]
     pub requested_by: String,
-    /// What it loosens, in a line.
+    /// One-line summary of what it loosens.
     #[schemars(length(max = 1024))]
     pub loosens: String,
-    /// Who has agreed so far.
+    /// Who has approved so far.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), inner(length(max = 600)))]
     pub approved_by: Vec<String>,

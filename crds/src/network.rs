@@ -10,8 +10,8 @@ use crate::tls::SecretRef;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NetworkSettings {
-    /// Networks of the reverse proxies whose `X-Forwarded-For` names the client, such as `10.0.8.0/24`: at most 32. Anything in them can
-    /// claim any client address.
+    /// CIDRs of the reverse proxies whose `X-Forwarded-For` header nodes trust, such as `10.0.8.0/24`: at most 32. Any
+    /// host in them can claim any client address.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())",
@@ -34,7 +34,7 @@ pub struct NetworkSettings {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct EgressProxy {
-    /// Its URL without credentials, such as `http://proxy.example.com:3128`.
+    /// Proxy URL without credentials, such as `http://proxy.example.com:3128`. The proxy must support `CONNECT`.
     #[schemars(regex(
         pattern = r"^http://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:([0-9]{1,4}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?/?$"
     ))]

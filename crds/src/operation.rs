@@ -14,66 +14,66 @@ use crate::tls::SecretRef;
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Placement {
-    /// Labels that a Kubernetes node must have.
+    /// Node selector, as in a pod: labels that a Kubernetes node must have.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub node_selector: BTreeMap<String, String>,
-    /// Taints of Kubernetes nodes that are no obstacle.
+    /// Tolerations for the cluster's pods.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 32), dive)]
     pub tolerations: Vec<Toleration>,
-    /// On which Kubernetes nodes, near which pods, and far from which.
+    /// Node affinity, pod affinity and pod anti-affinity, as in a pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub affinity: Option<Affinity>,
-    /// How evenly pods are spread, instead of the default.
+    /// Topology spread constraints for the cluster's pods. They replace the default spread across hosts and zones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 8), dive)]
     pub topology_spread_constraints: Vec<TopologySpreadConstraint>,
-    /// Priority class; pods of a store should outlive those that read from it.
+    /// Priority class of the pods. Choose a higher priority than that of the applications that read from them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 253))]
     pub priority_class_name: Option<String>,
 }
 
-/// A taint that is no obstacle, as in a pod.
+/// A toleration, as in a pod.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Toleration {
-    /// Key of the taint; every key when not given, with the operator `Exists`.
+    /// Taint key. Omit it, with the operator `Exists`, to match all keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 317))]
     pub key: Option<String>,
-    /// `Exists` or `Equal`; `Equal` when not given.
+    /// `Exists` or `Equal`. Default: `Equal`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("enum" = ["Exists", "Equal"]))]
     pub operator: Option<String>,
-    /// Value of the taint, with `Equal`.
+    /// Taint value, for the operator `Equal`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 63))]
     pub value: Option<String>,
-    /// Effect of the taint; every effect when not given.
+    /// Taint effect. Default: all effects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("enum" = ["NoSchedule", "PreferNoSchedule", "NoExecute"]))]
     pub effect: Option<String>,
-    /// How long a pod stays once the taint `NoExecute` is there; for ever when not given.
+    /// Seconds before a `NoExecute` taint evicts the pod. Default: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub toleration_seconds: Option<i64>,
 }
 
-/// How evenly pods are spread, as in a pod; it is always about the pods of this cluster.
+/// A topology spread constraint, as in a pod. It always selects this cluster's pods.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct TopologySpreadConstraint {
-    /// Label of Kubernetes nodes whose values are the places, such as `topology.kubernetes.io/zone`.
+    /// Node label that defines the topology domains, such as `topology.kubernetes.io/zone`.
     #[garde(length(chars, min = 1, max = 317))]
     pub topology_key: String,
-    /// By how many pods two places may differ.
+    /// Largest allowed difference in the number of pods between two domains.
     #[garde(range(min = 1, max = 7))]
     pub max_skew: i32,
-    /// What happens to a pod that fits nowhere.
+    /// What the scheduler does with a pod that cannot satisfy the constraint.
     #[schemars(extend("enum" = ["DoNotSchedule", "ScheduleAnyway"]))]
     pub when_unsatisfiable: String,
 }
@@ -82,7 +82,7 @@ pub struct TopologySpreadConstraint {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectMetadata {
-    /// On all of it but the claims of volumes, such as who pays for it: at most 32.
+    /// Labels for all generated objects except persistent volume claims: at most 32.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32, "x-kubernetes-validations" = [
         {"rule": "self.all(name, !name.startsWith('confman.io/') && !(name in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', \
@@ -90,7 +90,7 @@ pub struct ObjectMetadata {
             "message": "metadata.labels: confman.io/… and app.kubernetes.io/name, instance, component and managed-by are the operator's own"}
     ]))]
     pub labels: BTreeMap<String, String>,
-    /// On all of it but Secrets and the claims of volumes: at most 32.
+    /// Annotations for all generated objects except Secrets and persistent volume claims: at most 32.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32, "x-kubernetes-validations" = [
         {"rule": "self.all(name, !name.startsWith('confman.io/'))",
@@ -104,11 +104,12 @@ pub struct ObjectMetadata {
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Volumes {
-    /// When the cluster is deleted or loses nodes.
+    /// What happens to a volume when the cluster is deleted or scaled down. `Retain`: it stays until a new node needs
+    /// its name. `Delete`: it is deleted with its pod. Default: `Retain`.
     #[serde(default)]
     pub deletion_policy: VolumeDeletionPolicy,
-    /// Seconds after which a volume counts as lost whose only machine is not in this Kubernetes any more; the node then gets an
-    /// empty one. 600 when not given.
+    /// Seconds to wait after the only Kubernetes node that can mount a volume is removed, before the operator replaces
+    /// the volume with an empty one. Default: 600.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0, max = 604_800))]
     pub lost_after_seconds: Option<i64>,
@@ -129,23 +130,24 @@ pub enum VolumeDeletionPolicy {
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "(has(self.electionTimeoutMilliseconds) ? self.electionTimeoutMilliseconds : 400) >= 2 * (has(self.heartbeatMilliseconds) ? self.heartbeatMilliseconds : 150)",
-        "message": "raft.electionTimeoutMilliseconds (400 when not given) must be at least twice raft.heartbeatMilliseconds (150 when not given)"}
+        "message": "raft.electionTimeoutMilliseconds (default 400) must be at least twice raft.heartbeatMilliseconds (default 150)"}
 ]))]
 pub struct RaftSettings {
-    /// Bytes of log since the last snapshot that trigger the next; 64 MiB when not given.
+    /// Log size in bytes since the last snapshot that triggers a new one. Default: 67108864 (64 MiB).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1_048_576, max = 17_179_869_184_i64))]
     pub snapshot_log_bytes: Option<i64>,
-    /// Entries that stay in the log behind a snapshot, for nodes that were away for a moment; 200000 when not given.
+    /// Log entries retained after a snapshot, so that lagging followers can catch up. Default: 200000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0, max = 10_000_000))]
     pub keep_log_entries: Option<i64>,
-    /// Milliseconds between two heartbeats of the leader; 150 when not given.
+    /// The leader's heartbeat interval in milliseconds. Default: 150.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 50, max = 1000))]
     pub heartbeat_milliseconds: Option<i64>,
-    /// Shortest election timeout in milliseconds, 400 when not given; the longest is 7/4 of it. A leader that is silent for the sum of both
-    /// is replaced. More of it suits nodes that are far from each other, or stand still at times.
+    /// Minimum election timeout in milliseconds, at least twice the heartbeat interval; the maximum is 7/4 of it.
+    /// Followers replace a leader that is silent for the sum of both. Raise it for high latency or stalling hosts.
+    /// Default: 400.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 100, max = 10_000))]
     pub election_timeout_milliseconds: Option<i64>,
@@ -155,28 +157,30 @@ pub struct RaftSettings {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeLimits {
-    /// Bytes of the volume that stay free, an eighth of a small volume at most; below, writes are refused. 256 MiB when
-    /// not given.
+    /// Free disk space in bytes below which writes are refused; capped at an eighth of the volume. Default: 268435456
+    /// (256 MiB).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0, max = 1_099_511_627_776_i64))]
     pub disk_reserve_bytes: Option<i64>,
-    /// Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled. Default 20.
+    /// Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled. Default:
+    /// 20.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 1_000_000))]
     pub login_failures: Option<i64>,
-    /// Open client connections, besides those that carry a stream or long poll. Default 4096.
+    /// Maximum client connections, not counting those that carry a stream or long poll. Default: 4096.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 2, max = 1_000_000))]
     pub max_connections: Option<i64>,
-    /// Open connections of one address; by default as many as it leaves free. Trusted proxies and sidecars are exempt.
+    /// Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 1_000_000))]
     pub max_connections_per_address: Option<i64>,
-    /// Concurrent streams and long polls, the operator's one included. Default 16384.
+    /// Maximum concurrent streams and long polls, including the operator's. Default: 16384.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 2, max = 1_000_000))]
     pub max_watches: Option<i64>,
-    /// Concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default 1024.
+    /// Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default:
+    /// 1024.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 1_000_000))]
     pub max_watches_per_principal: Option<i64>,
@@ -186,7 +190,8 @@ pub struct NodeLimits {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct WebhookSettings {
-    /// Internal networks that webhooks may connect to, such as `10.96.0.10/32`: at most 32. Public addresses are open without.
+    /// Internal CIDRs that webhooks may connect to, such as `10.96.0.10/32`: at most 32. Default: public addresses
+    /// only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())",
@@ -194,7 +199,8 @@ pub struct WebhookSettings {
     ]))]
     #[garde(length(max = 32), inner(length(chars, min = 1, max = 43)))]
     pub allow: Vec<String>,
-    /// Public networks of your own that webhooks must not connect to, such as the IPv6 ranges of pods: at most 32. `allow` overrides it.
+    /// Your own public CIDRs that webhooks must not connect to, such as the IPv6 ranges of pods: at most 32. `allow`
+    /// overrides it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())",
@@ -208,11 +214,11 @@ pub struct WebhookSettings {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Observability {
-    /// What is logged, such as `info` or `info,confman_node=debug`.
+    /// Log level or filter, such as `info,confman_node=debug`. Default: `info`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 1024))]
     pub log: Option<String>,
-    /// Where spans go; none are made when not given.
+    /// OpenTelemetry tracing, exported by OTLP over gRPC. Default: disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub tracing: Option<Tracing>,
@@ -222,15 +228,15 @@ pub struct Observability {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Tracing {
-    /// Who receives them, such as `http://collector.monitoring:4317`.
+    /// URL of the OTLP collector, such as `http://collector.monitoring:4317`.
     #[schemars(regex(pattern = r"^https?://"))]
     #[garde(length(chars, min = 1, max = 512))]
     pub endpoint: String,
-    /// How many of a million traces are kept, where the caller has not decided it; all when not given.
+    /// Traces sampled per million, unless the caller made the sampling decision. Default: all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0, max = 1_000_000))]
     pub sampling_rate_per_million: Option<i32>,
-    /// Secret whose entry `headers` has what the receiver asks for, as `NAME=VALUE` with commas between.
+    /// Secret whose `headers` entry has the headers for the collector, as comma-separated `NAME=VALUE` pairs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub headers_secret_ref: Option<SecretRef>,

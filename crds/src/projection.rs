@@ -4,7 +4,7 @@ use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/guides/projections.md`.
+/// A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
@@ -13,26 +13,28 @@ use serde::{Deserialize, Serialize};
     {"rule": "!has(self.fileName) || self.format != 'keys'", "message": "format keys has a file for each key, and no fileName"}
 ]))]
 pub struct Projection {
-    /// Its name. One that somebody else has made is left alone.
+    /// Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub config_map_name: String,
-    /// `keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.
+    /// `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.
     pub format: ProjectionFormat,
-    /// True: also what the namespace inherits. Own keys only when not given.
+    /// Include inherited values. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<bool>,
-    /// Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.
+    /// Name of the file, for all formats but `keys`. Default: `config.json`, `config.yaml`, `config.env` or
+    /// `config.properties`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub file_name: Option<String>,
-    /// Who reads a `dotenv` file: `sh` (default), `docker` (also kustomize) or `node`; see `docs/reference/formats.md`.
+    /// See [`DotenvDialect`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dialect: Option<DotenvDialect>,
 }
 
-/// Who reads a dotenv file.
+/// The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
+/// Default: `sh`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum DotenvDialect {

@@ -11,13 +11,13 @@ use serde::{Deserialize, Serialize};
 use crate::schema;
 use crate::validation::{byte_limit, object_name};
 
-/// A request to publish one change.
+/// The requested change. Immutable.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
     version = "v1alpha1",
     kind = "PublishRequest",
-    doc = "A request to publish a change of one key, or of several at once. Creating it is submitting it; others approve it in its status.",
+    doc = "A request to publish a change of one key, or of several atomically. Creating it submits it; reviewers approve it in its status.",
     namespaced,
     status = "PublishRequestStatus",
     shortname = "cpr",
@@ -51,7 +51,7 @@ pub struct PublishRequestSpec {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[garde(length(chars, max = 253))]
     pub key: String,
-    /// What to do with it: `Put` a new value, `Delete` it, or `Rollback` to an earlier version.
+    /// `Put` a new value, `Delete` the key, or `Rollback` to an earlier version.
     #[schemars(extend("enum" = ["Put", "Delete", "Rollback"]))]
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub operation: String,
@@ -71,38 +71,40 @@ pub struct PublishRequestSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 174_768))]
     pub binary: Option<String>,
-    /// The value as the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`: at most 2048 bytes.
+    /// The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$"))]
     #[garde(length(chars, max = 2048))]
     pub secret_ref: Option<String>,
-    /// A draft that was written over HTTP, instead of a value: also the way for values that are too large for an object.
+    /// Publishes a draft that was written over HTTP. Use it for values that are too large for a Kubernetes object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub draft: Option<DraftRef>,
-    /// The version to go back to; of operation `Rollback` only.
+    /// The version to roll back to. Only for `Rollback`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1))]
     pub to_version: Option<i64>,
-    /// The live version that the change was made against, 0 for none; whatever is live at submission when not given.
+    /// The live version that the change is based on; 0 if the key must not exist. Default: the live version at
+    /// submission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0))]
     pub expected_version: Option<i64>,
-    /// A change set, in place of `key` and the fields of its change: 1 to 2000 keys that are published together or not at all.
+    /// A change set: 1 to 2000 keys that are published atomically. Use it instead of `key`, `operation` and the value
+    /// fields.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("minItems" = 1))]
     #[garde(length(max = 2000), dive)]
     pub changes: Vec<KeyChange>,
-    /// Why: at most 2048 bytes.
+    /// Reason for the change: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(adapt(byte_limit), length(bytes, max = 2048))]
     pub reason: Option<String>,
-    /// User names that it was made on behalf of; they may not approve it.
+    /// User names of the people on whose behalf it is submitted. They cannot approve it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "set"))]
     #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
     pub on_behalf_of: Vec<String>,
-    /// Who asked, as the API server authenticated them. Written by admission only.
+    /// The requester, as the API server authenticated them. Written by admission only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requested_by: Option<RequestedBy>,
     /// The `ConfigSet` whose edit this is. Only the operator creates such requests.
@@ -150,7 +152,7 @@ pub struct KeyChange {
     /// The key.
     #[garde(length(chars, min = 1, max = 253))]
     pub key: String,
-    /// `Put` (default), `Delete` or `Rollback`.
+    /// `Put`, `Delete` or `Rollback`. Default: `Put`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(extend("enum" = ["Put", "Delete", "Rollback"]))]
     pub operation: String,
@@ -170,20 +172,21 @@ pub struct KeyChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 174_768))]
     pub binary: Option<String>,
-    /// The value as the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`: at most 2048 bytes.
+    /// The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$"))]
     #[garde(length(chars, max = 2048))]
     pub secret_ref: Option<String>,
-    /// A draft that was written over HTTP, instead of a value: also the way for values that are too large for an object.
+    /// Publishes a draft that was written over HTTP. Use it for values that are too large for a Kubernetes object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub draft: Option<DraftRef>,
-    /// The version to go back to; of operation `Rollback` only.
+    /// The version to roll back to. Only for `Rollback`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1))]
     pub to_version: Option<i64>,
-    /// The live version that the change was made against, 0 for none; whatever is live at submission when not given.
+    /// The live version that the change is based on; 0 if the key must not exist. Default: the live version at
+    /// submission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0))]
     pub expected_version: Option<i64>,
@@ -193,7 +196,7 @@ pub struct KeyChange {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NamespaceRef {
-    /// Its name.
+    /// Name of the `ConfigNamespace`.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 253), custom(object_name))]
     pub name: String,
@@ -202,7 +205,7 @@ pub struct NamespaceRef {
 /// A `ConfigSet` in the same Kubernetes namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct ConfigSetRef {
-    /// Its name.
+    /// Name of the `ConfigSet`.
     #[garde(length(chars, min = 1, max = 253), custom(object_name))]
     pub name: String,
 }
@@ -211,7 +214,8 @@ pub struct ConfigSetRef {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct DraftRef {
-    /// Digest of its value, as the node answered it: `sha256:` and 64 hex digits. A draft that was changed since is another.
+    /// Digest of the draft's value, as the node returned it: `sha256:` and 64 hex digits. It no longer matches once the
+    /// draft changes.
     #[schemars(regex(pattern = r"^sha256:[0-9a-f]{64}$"))]
     #[garde(length(chars, max = 71))]
     pub digest: String,
@@ -224,7 +228,7 @@ pub struct RequestedBy {
     /// User name.
     #[schemars(length(min = 1, max = 256))]
     pub username: String,
-    /// User id, where there is one.
+    /// User UID, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub uid: Option<String>,
@@ -232,7 +236,7 @@ pub struct RequestedBy {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 200), inner(length(max = 256)))]
     pub groups: Vec<String>,
-    /// The cluster it is for.
+    /// ID of the cluster that the stamp is valid for.
     #[serde(default)]
     #[schemars(length(max = 64))]
     pub cluster_id: String,
@@ -240,15 +244,15 @@ pub struct RequestedBy {
     #[serde(default)]
     #[schemars(length(max = 71))]
     pub spec_digest: String,
-    /// Makes it usable once: 32 hex digits.
+    /// Nonce that prevents replay: 32 hex digits.
     #[serde(default)]
     #[schemars(length(max = 32))]
     pub nonce: String,
-    /// When.
+    /// Time of submission.
     #[serde(default)]
     #[schemars(length(max = 32))]
     pub time: String,
-    /// The key that signed.
+    /// ID of the stamp key.
     #[serde(default)]
     #[schemars(length(max = 64))]
     pub key_id: String,
@@ -258,7 +262,7 @@ pub struct RequestedBy {
     pub signature: String,
 }
 
-/// The inbox of reviewers, and the mirror of what the Raft log says.
+/// The reviews, and the state of the request in the Raft log.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -268,36 +272,37 @@ pub struct RequestedBy {
      "message": "the request is decided; its reviews stay as they are"}
 ]))]
 pub struct PublishRequestStatus {
-    /// Generation of the spec that this status is about.
+    /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready` (published), `Reconciling`, `Stalled`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
-    /// `PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`; none until the cluster has it.
+    /// `PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`. Unset until the nodes accept
+    /// the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub state: Option<String>,
-    /// What an approval binds to: cluster, path, key, operation, value and base version.
+    /// Digest of the cluster, path, key, operation, value and base version. A review must give it as `reviewedDigest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub digest: Option<String>,
-    /// Approvals needed.
+    /// Number of approvals required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub required_approvals: Option<i32>,
-    /// Approvals that count.
+    /// Number of valid approvals so far.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counted_approvals: Option<i32>,
     /// The version that it published.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_version: Option<i64>,
-    /// Of a change set: the keys that it changes, each with the version that it was made against.
+    /// For a change set: map of each changed key to the version that its change is based on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 2000))]
     pub base_versions: Option<BTreeMap<String, i64>>,
-    /// What it changes, for people: lines that begin with `-` (goes), `+` (comes) or a space. Secrets are not shown. At most
-    /// 16 KiB; the last line says if there is more.
+    /// The change as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are masked. Truncated at
+    /// 16 KiB, which the last line then says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16_384))]
     pub diff: Option<String>,
@@ -305,37 +310,37 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 600)))]
     pub eligible_approvers: Vec<String>,
-    /// What the schema does not allow, where that is why it goes no further: the first 50.
+    /// The schema violations that block the request: the first 50.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
     pub violations: Vec<Violation>,
-    /// What looks like a mistake, such as a `.yaml` key that does not parse. Once it is decided: as last seen before that.
+    /// Likely mistakes, such as a `.yaml` key that does not parse. A finished request keeps its last warnings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
     pub warnings: Vec<Warning>,
-    /// Every step with its place in the Raft log, oldest first.
+    /// The request's history with Raft log positions, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub recorded: Vec<RecordedStep>,
-    /// The inbox: each reviewer adds one entry, in their own name.
+    /// Reviews. Each reviewer adds one entry in their own name.
     #[serde(default)]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub reviews: Vec<Review>,
-    /// Reviews that the cluster refused, with the reason.
+    /// Reviews that the nodes refused, with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
 }
 
-/// One recorded step.
+/// A step in the request's history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RecordedStep {
     /// `Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.
     pub step: String,
-    /// In whose name.
+    /// Who took the step.
     pub actor: String,
-    /// When.
+    /// Time of the step.
     pub time: String,
     /// Raft term.
     pub term: i64,
@@ -343,11 +348,11 @@ pub struct RecordedStep {
     pub index: i64,
 }
 
-/// Something that the schema does not allow.
+/// A schema violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
-    /// Where, as a JSON pointer whose first part is the key; empty where the namespace as a whole is meant.
+    /// JSON pointer to the invalid value, starting with the key. Empty if the violation concerns the whole namespace.
     #[schemars(length(max = 1024))]
     pub pointer: String,
     /// What is wrong.
@@ -374,20 +379,21 @@ pub struct Warning {
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Review {
-    /// Own user name.
+    /// The reviewer's own Kubernetes user name.
     #[schemars(length(min = 1, max = 256))]
     pub reviewer: String,
-    /// `Approve`, `Reject`, `Publish` what is approved where the namespace waits for that, or by the requester `Withdraw`.
+    /// `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
+    /// only).
     #[schemars(extend("enum" = ["Approve", "Reject", "Publish", "Withdraw"]))]
     pub decision: String,
-    /// `status.digest` of what was reviewed.
+    /// Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.
     #[schemars(length(min = 1, max = 71))]
     pub reviewed_digest: String,
-    /// Why: at most 2048 bytes.
+    /// Review comment: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(adapt(byte_limit), length(bytes, max = 2048))]
     pub comment: Option<String>,
-    /// Written by admission only.
+    /// Attestation of the reviewer's identity and of this review. Written by admission only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stamp: Option<ReviewStamp>,
 }
@@ -399,7 +405,7 @@ pub struct ReviewStamp {
     /// User name.
     #[schemars(length(min = 1, max = 256))]
     pub username: String,
-    /// User id, where there is one.
+    /// User UID, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub uid: Option<String>,
@@ -407,19 +413,19 @@ pub struct ReviewStamp {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 200), inner(length(max = 256)))]
     pub groups: Vec<String>,
-    /// The cluster it is for.
+    /// ID of the cluster that the stamp is valid for.
     #[schemars(length(max = 64))]
     pub cluster_id: String,
     /// UID of the reviewed object.
     #[schemars(length(max = 64))]
     pub object_uid: String,
-    /// Its requester.
+    /// Requester of the reviewed change.
     #[schemars(length(max = 256))]
     pub requester: String,
-    /// When.
+    /// Time of the review.
     #[schemars(length(max = 32))]
     pub time: String,
-    /// The key that signed.
+    /// ID of the stamp key.
     #[schemars(length(max = 64))]
     pub key_id: String,
     /// Admission's MAC in base64, which it exchanges for a signature once the object is stored.
@@ -427,23 +433,23 @@ pub struct ReviewStamp {
     pub signature: String,
 }
 
-/// A review that the cluster refused.
+/// A review that the nodes refused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RefusedReview {
-    /// Who.
+    /// The reviewer's user name.
     #[schemars(length(max = 256))]
     pub reviewer: String,
-    /// What they decided.
+    /// The decision that was refused.
     #[schemars(length(max = 32))]
     pub decision: String,
-    /// Name of the rule that said no, such as `SelfApproval`.
+    /// Machine-readable reason, such as `SelfApproval`.
     #[schemars(length(max = 64))]
     pub reason: String,
-    /// The rule in words.
+    /// Human-readable explanation.
     #[schemars(length(max = 1024))]
     pub message: String,
-    /// Time of the review's stamp: tells a review that is given again from the one before.
+    /// Time of the review's stamp, which distinguishes a repeated review from the earlier one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub reviewed_at: Option<String>,

@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Requests {
-    /// How long a decided request stays, as a whole number of `s`, `m`, `h` or `d`, such as `72h`; for ever when not given.
-    /// The audit trail keeps what happened. Objects that Argo CD, Flux or Helm track are never removed.
+    /// Time after which the operator deletes a finished request, as a whole number of `s`, `m`, `h` or `d`, such as
+    /// `72h`. The audit log keeps its history. Objects that Argo CD, Flux or Helm track are never deleted. Default:
+    /// keep all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^[1-9][0-9]{0,5}[smhd]$"))]
     #[garde(length(chars, max = 8))]

@@ -7,7 +7,7 @@ pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "array",
         "maxItems": 16,
-        "description": "What the operator sees, by the Kubernetes API conventions.",
+        "description": "Standard Kubernetes conditions.",
         "x-kubernetes-list-type": "map",
         "x-kubernetes-list-map-keys": ["type"],
         "items": {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct SecretRef {
-    /// Its name.
+    /// Name of the Secret, in the same Kubernetes namespace.
     #[garde(length(chars, min = 1, max = 253))]
     pub name: String,
 }
@@ -25,24 +25,25 @@ pub struct SecretRef {
 ]))]
 #[garde(allow_unvalidated)]
 pub struct Tls {
-    /// Where the certificate comes from.
+    /// Source of the certificate. `managed`: the operator issues it from the cluster's CA and renews it every eight
+    /// hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`.
     pub mode: TlsMode,
-    /// Secret of type `kubernetes.io/tls`, which you or a tool of yours renews; its `ca.crt`, if there is one, is published for
-    /// clients.
+    /// For the mode `secret`: a `kubernetes.io/tls` Secret that you renew. The operator publishes its `ca.crt`, if any,
+    /// for clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub secret_ref: Option<SecretRef>,
-    /// Who issues it, as in a `Certificate` of cert-manager.
+    /// For the mode `certManager`: the issuer, as in a cert-manager `Certificate`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub issuer_ref: Option<IssuerRef>,
-    /// More names that clients use, beside those of the Services: at most 32 DNS names.
+    /// DNS names for the certificate, in addition to the Service names: at most 32.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(inner(regex(pattern = r"^(\*\.)?[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$")))]
     #[garde(length(max = 32), inner(length(chars, min = 1, max = 253)))]
     pub hosts: Vec<String>,
-    /// Set to false to request only `hosts` from cert-manager: a public issuer such as Let's Encrypt refuses the names of Services.
-    /// Default true.
+    /// Set to false to request only `hosts` from cert-manager: public issuers such as Let's Encrypt refuse Service
+    /// names. Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub include_service_names: Option<bool>,
 }
@@ -63,14 +64,14 @@ pub enum TlsMode {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct IssuerRef {
-    /// Its name.
+    /// Name of the issuer.
     #[garde(length(chars, min = 1, max = 253))]
     pub name: String,
-    /// `Issuer` or `ClusterIssuer`, or a kind of `group`; `Issuer` when not given.
+    /// `Issuer`, `ClusterIssuer`, or the kind of an external issuer. Default: `Issuer`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 63))]
     pub kind: Option<String>,
-    /// API group of another kind of issuer; `cert-manager.io` when not given.
+    /// API group of an external issuer. Default: `cert-manager.io`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 253))]
     pub group: Option<String>,

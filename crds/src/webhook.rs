@@ -6,33 +6,35 @@ use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Where events of a namespace are sent; see `docs/guides/webhooks.md`.
+/// A receiver of the namespace's events; see `docs/guides/webhooks.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Webhook {
-    /// Its name, unique in the namespace.
+    /// Name of the webhook, unique in the namespace.
     #[schemars(regex(pattern = r"^[a-z0-9-]+$"))]
     #[garde(length(chars, min = 1, max = 63))]
     pub name: String,
-    /// An https URL of a public address; `{secret}` in its path or query stands for the token in the Secret.
+    /// An https URL with a public address. `{secret}` in its path or query is replaced by the Secret's `token`.
     #[garde(length(chars, min = 1, max = 2048))]
     pub url: String,
-    /// How a message is written: `generic` when not given.
+    /// See [`WebhookFormat`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<WebhookFormat>,
-    /// What is sent; everything when not given.
+    /// Event types to send. Default: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "set"))]
     #[garde(length(max = 6))]
     pub events: Vec<WebhookEvent>,
-    /// What messages are signed with: a Secret in the same Kubernetes namespace with the label `confman.io/use: webhook`.
+    /// Secret in the same Kubernetes namespace, labelled `confman.io/use: webhook`. Its entries are `key` (one to four
+    /// signing keys, each a line of `whsec_` and base64), `namespace` (the path that may use it, with its descendants)
+    /// and, for `{secret}`, `token`.
     #[garde(dive)]
     pub secret_ref: WebhookSecretRef,
-    /// True: also for the namespaces below.
+    /// Also send the events of descendant namespaces. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recursive: Option<bool>,
-    /// Further headers of each message: at most 16. `{secret}` in a value stands for the token in the Secret.
+    /// Extra HTTP headers: at most 16. `{secret}` in a value is replaced by the Secret's `token`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend(
         "maxProperties" = 16,
@@ -46,13 +48,13 @@ pub struct Webhook {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct WebhookSecretRef {
-    /// Its name.
+    /// Name of the Secret.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub name: String,
 }
 
-/// How a message is written.
+/// Payload format: `generic` (Confman's JSON), `slack` or `teams`. Default: `generic`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum WebhookFormat {
@@ -64,7 +66,7 @@ pub enum WebhookFormat {
     Teams,
 }
 
-/// What is told.
+/// An event type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum WebhookEvent {

@@ -9,29 +9,31 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Workflow {
-    /// False lets publishers write directly over HTTP; such writes are audited as unreviewed. Default true.
+    /// Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+    /// unreviewed. Default: true.
     #[serde(default = "approval_is_required")]
     pub require_approval: bool,
-    /// Distinct people, other than the requester, who must approve: 1 to 16. Default 1.
+    /// Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.
     #[serde(default = "one")]
     #[garde(range(min = 1, max = 16))]
     pub min_approvers: i32,
-    /// `automatic`: the last approval publishes. `manual`: a publisher does. As in the parent when not given, else automatic.
+    /// See [`PublishMode`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub publish: Option<PublishMode>,
-    /// `instant`: a publisher rolls back at once. `reviewed`: by a request. As in the parent when not given, else reviewed.
+    /// See [`RollbackMode`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<RollbackMode>,
-    /// Where people may ask and review: `kubernetes`, `http` or both. As in the parent when not given, else where the namespace is managed.
+    /// Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
+    /// which the namespace is managed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "set"))]
     #[garde(length(max = 2))]
     pub channels: Vec<Channel>,
-    /// Most keys that one request may change; 1 forbids change sets. Default: as in the parent, else 2000.
+    /// Maximum number of keys that one request can change; 1 forbids change sets. Default: inherited, else 2000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 2000))]
     pub max_keys_per_request: Option<i32>,
-    /// `warn`: submitters and reviewers see warnings. `deny`: a change with a warning is refused. Default: as in the parent, else warn.
+    /// See [`WarningMode`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warnings: Option<WarningMode>,
 }
@@ -44,7 +46,8 @@ fn one() -> i32 {
     1
 }
 
-/// Who publishes what is approved.
+/// `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
+/// `automatic`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PublishMode {
@@ -54,7 +57,8 @@ pub enum PublishMode {
     Manual,
 }
 
-/// How a rollback is done.
+/// `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
+/// else `reviewed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum RollbackMode {
@@ -64,7 +68,8 @@ pub enum RollbackMode {
     Reviewed,
 }
 
-/// What a warning about a change does.
+/// `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
+/// else `warn`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum WarningMode {
@@ -74,7 +79,7 @@ pub enum WarningMode {
     Deny,
 }
 
-/// Where people ask and review.
+/// A channel for requests and reviews.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Channel {
@@ -92,7 +97,7 @@ pub enum Channel {
      "message": "give exactly one of inline, ref and configMapRef"}
 ]))]
 pub struct Schema {
-    /// The schema itself as JSON text: at most 262144 bytes.
+    /// The schema as JSON text: at most 262144 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 2, max = 262_144))]
     pub inline: Option<String>,
@@ -100,7 +105,8 @@ pub struct Schema {
     #[serde(default, rename = "ref", skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub reference: Option<SchemaReference>,
-    /// A schema that is kept in a `ConfigMap` beside this object.
+    /// A schema in a `ConfigMap` in the same Kubernetes namespace, pinned by its digest: an edit takes effect only with
+    /// a new digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub config_map_ref: Option<SchemaConfigMapRef>,
@@ -114,11 +120,11 @@ pub struct SchemaConfigMapRef {
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub name: String,
-    /// Its entry, JSON text of at most 1 MiB, such as `schema.json`.
+    /// Key of the entry, such as `schema.json`, with JSON text of at most 1 MiB.
     #[schemars(regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub key: String,
-    /// What `sha256sum` says of the text: `sha256:` and 64 hex digits.
+    /// SHA-256 of the entry, as from `sha256sum`: `sha256:` and 64 hex digits.
     #[schemars(regex(pattern = r"^sha256:[0-9a-f]{64}$"))]
     #[garde(length(chars, max = 71))]
     pub digest: String,
@@ -128,10 +134,10 @@ pub struct SchemaConfigMapRef {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaReference {
-    /// Its path, such as `/teams/payments`: what is behind `/api/v1/schemas`.
+    /// Path of the schema under `/api/v1/schemas`, such as `/teams/payments`.
     #[garde(length(chars, min = 1, max = 512))]
     pub path: String,
-    /// Its revision: 1, 2, 3 and so on.
+    /// Revision number, from 1.
     #[garde(range(min = 1))]
     pub revision: i64,
 }
@@ -140,10 +146,10 @@ pub struct SchemaReference {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct HistoryRetention {
-    /// Versions of a key that stay at least: 2 or more.
+    /// Minimum number of versions to retain per key: 2 or more.
     #[garde(range(min = 2, max = 1_000_000))]
     pub versions: i32,
-    /// Days that a version stays at least.
+    /// Minimum number of days to retain a version.
     #[garde(range(min = 0, max = 36_500))]
     pub days: i32,
 }

@@ -42,24 +42,24 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: 'A config namespace: a path in a Confman cluster, who holds which role there, and what a change needs.'
+        description: 'A config namespace: a path in a Confman cluster, with its roles, approval workflow, schema, webhooks and ConfigMap projections.'
         properties:
           spec:
-            description: A config namespace.
+            description: The desired state of a config namespace.
             properties:
               clusterRef:
                 description: The `ConfmanCluster`. Immutable.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfmanCluster`.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                     type: string
                   namespace:
                     description: |-
-                      Its Kubernetes namespace; that of the object when not given. Another one must have delegated the path to the object's:
-                      `spec.delegations` of the cluster.
+                      Kubernetes namespace of the `ConfmanCluster`. A cluster in another namespace must list this one in
+                      `spec.delegations`. Default: this object's namespace.
                     maxLength: 63
                     minLength: 1
                     nullable: true
@@ -72,34 +72,38 @@ spec:
                 - message: clusterRef is immutable
                   rule: self == oldSelf
               deletionPolicy:
-                description: What goes with an object.
+                description: |-
+                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
+                  config namespace if it is empty. Published values are never deleted. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete
                 nullable: true
                 type: string
               description:
-                description: 'What it is for: at most 2048 bytes.'
+                description: 'Free-form description: at most 2048 bytes.'
                 maxLength: 2048
                 nullable: true
                 type: string
               displayName:
-                description: 'A name for people: at most 128 bytes.'
+                description: 'Human-readable name: at most 128 bytes.'
                 maxLength: 128
                 nullable: true
                 type: string
               historyRetention:
-                description: How long superseded versions stay; the parent's when not given, else for ever.
+                description: |-
+                  Retention of old versions. A version is deleted only when it exceeds both limits. Default: inherited from the
+                  parent, else keep all.
                 nullable: true
                 properties:
                   days:
-                    description: Days that a version stays at least.
+                    description: Minimum number of days to retain a version.
                     format: int32
                     maximum: 36500.0
                     minimum: 0.0
                     type: integer
                   versions:
-                    description: 'Versions of a key that stay at least: 2 or more.'
+                    description: 'Minimum number of versions to retain per key: 2 or more.'
                     format: int32
                     maximum: 1000000.0
                     minimum: 2.0
@@ -110,7 +114,9 @@ spec:
                 type: object
               inherit:
                 default: true
-                description: Whether roles, schemas and values of the ancestors also hold here. Their workflow holds either way. Default true.
+                description: |-
+                  Whether the namespace inherits roles, schemas and values from its ancestors. Their workflow applies either way.
+                  Default: true.
                 type: boolean
               owner:
                 description: 'Contact of the owning team: at most 256 bytes.'
@@ -127,18 +133,20 @@ spec:
                 - message: path is immutable
                   rule: self == oldSelf
               projections:
-                description: '`ConfigMap`s that always hold the published values: at most 16.'
+                description: '`ConfigMap`s that the operator keeps in sync with the published values: at most 16.'
                 items:
-                  description: A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/guides/projections.md`.
+                  description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
-                      description: Its name. One that somebody else has made is left alone.
+                      description: Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                       type: string
                     dialect:
-                      description: Who reads a dotenv file.
+                      description: |-
+                        The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
+                        Default: `sh`.
                       enum:
                       - sh
                       - docker
@@ -146,18 +154,20 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'True: also what the namespace inherits. Own keys only when not given.'
+                      description: 'Include inherited values. Default: false.'
                       nullable: true
                       type: boolean
                     fileName:
-                      description: 'Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.'
+                      description: |-
+                        Name of the file, for all formats but `keys`. Default: `config.json`, `config.yaml`, `config.env` or
+                        `config.properties`.
                       maxLength: 253
                       minLength: 1
                       nullable: true
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
                       type: string
                     format:
-                      description: '`keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.'
+                      description: '`keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
                       enum:
                       - keys
                       - json
@@ -180,11 +190,13 @@ spec:
                 - configMapName
                 x-kubernetes-list-type: map
               roles:
-                description: 'Who holds which role, as subjects: `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME` or `key:NAME`.'
+                description: |-
+                  Role assignments: at most 256 subjects in all, each `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME`
+                  or `key:NAME`.
                 nullable: true
                 properties:
                   admin:
-                    description: Also change roles and workflow.
+                    description: Subjects that can read, submit, review, and change roles and workflow.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -193,7 +205,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   editor:
-                    description: Also submit changes.
+                    description: Subjects that can read, and submit changes.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -202,7 +214,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   publisher:
-                    description: Also approve and reject changes of others.
+                    description: Subjects that can read, submit, and approve or reject other people's changes.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -211,7 +223,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   viewer:
-                    description: Read published values.
+                    description: Subjects that can read published values.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -221,20 +233,24 @@ spec:
                     x-kubernetes-list-type: set
                 type: object
               schema:
-                description: What values must look like, beside what the schemas of the ancestors ask for.
+                description: |-
+                  JSON Schema that validates the values, in addition to the ancestors' schemas. Set exactly one of `inline`, `ref`
+                  and `configMapRef`; see `docs/guides/schemas.md`.
                 nullable: true
                 properties:
                   configMapRef:
-                    description: A schema that is kept in a `ConfigMap` beside this object.
+                    description: |-
+                      A schema in a `ConfigMap` in the same Kubernetes namespace, pinned by its digest: an edit takes effect only with
+                      a new digest.
                     nullable: true
                     properties:
                       digest:
-                        description: 'What `sha256sum` says of the text: `sha256:` and 64 hex digits.'
+                        description: 'SHA-256 of the entry, as from `sha256sum`: `sha256:` and 64 hex digits.'
                         maxLength: 71
                         pattern: ^sha256:[0-9a-f]{64}$
                         type: string
                       key:
-                        description: Its entry, JSON text of at most 1 MiB, such as `schema.json`.
+                        description: Key of the entry, such as `schema.json`, with JSON text of at most 1 MiB.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[-._a-zA-Z0-9]+$
@@ -251,7 +267,7 @@ spec:
                     - name
                     type: object
                   inline:
-                    description: 'The schema itself as JSON text: at most 262144 bytes.'
+                    description: 'The schema as JSON text: at most 262144 bytes.'
                     maxLength: 262144
                     minLength: 2
                     nullable: true
@@ -261,12 +277,12 @@ spec:
                     nullable: true
                     properties:
                       path:
-                        description: 'Its path, such as `/teams/payments`: what is behind `/api/v1/schemas`.'
+                        description: Path of the schema under `/api/v1/schemas`, such as `/teams/payments`.
                         maxLength: 512
                         minLength: 1
                         type: string
                       revision:
-                        description: 'Its revision: 1, 2, 3 and so on.'
+                        description: Revision number, from 1.
                         format: int64
                         minimum: 1.0
                         type: integer
@@ -279,14 +295,14 @@ spec:
                 - message: give exactly one of inline, ref and configMapRef
                   rule: '[has(self.inline), has(self.ref), has(self.configMapRef)].filter(given, given).size() == 1'
               webhooks:
-                description: 'Who is told what happens here: at most 16.'
+                description: 'Webhooks that receive the namespace''s events: at most 16.'
                 items:
-                  description: Where events of a namespace are sent; see `docs/guides/webhooks.md`.
+                  description: A receiver of the namespace's events; see `docs/guides/webhooks.md`.
                   properties:
                     events:
-                      description: What is sent; everything when not given.
+                      description: 'Event types to send. Default: all.'
                       items:
-                        description: What is told.
+                        description: An event type.
                         enum:
                         - submitted
                         - approved
@@ -299,7 +315,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     format:
-                      description: How a message is written.
+                      description: 'Payload format: `generic` (Confman''s JSON), `slack` or `teams`. Default: `generic`.'
                       enum:
                       - generic
                       - slack
@@ -311,24 +327,27 @@ spec:
                         maxLength: 1024
                         minLength: 1
                         type: string
-                      description: 'Further headers of each message: at most 16. `{secret}` in a value stands for the token in the Secret.'
+                      description: 'Extra HTTP headers: at most 16. `{secret}` in a value is replaced by the Secret''s `token`.'
                       maxProperties: 16
                       type: object
                     name:
-                      description: Its name, unique in the namespace.
+                      description: Name of the webhook, unique in the namespace.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-z0-9-]+$
                       type: string
                     recursive:
-                      description: 'True: also for the namespaces below.'
+                      description: 'Also send the events of descendant namespaces. Default: false.'
                       nullable: true
                       type: boolean
                     secretRef:
-                      description: 'What messages are signed with: a Secret in the same Kubernetes namespace with the label `confman.io/use: webhook`.'
+                      description: |-
+                        Secret in the same Kubernetes namespace, labelled `confman.io/use: webhook`. Its entries are `key` (one to four
+                        signing keys, each a line of `whsec_` and base64), `namespace` (the path that may use it, with its descendants)
+                        and, for `{secret}`, `token`.
                       properties:
                         name:
-                          description: Its name.
+                          description: Name of the Secret.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -337,7 +356,7 @@ spec:
                       - name
                       type: object
                     url:
-                      description: An https URL of a public address; `{secret}` in its path or query stands for the token in the Secret.
+                      description: An https URL with a public address. `{secret}` in its path or query is replaced by the Secret's `token`.
                       maxLength: 2048
                       minLength: 1
                       type: string
@@ -352,13 +371,15 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               workflow:
-                description: What a change needs; the parent's when not given.
+                description: 'Approval rules for changes; see `docs/concepts/approvals.md`. Default: inherited from the parent.'
                 nullable: true
                 properties:
                   channels:
-                    description: 'Where people may ask and review: `kubernetes`, `http` or both. As in the parent when not given, else where the namespace is managed.'
+                    description: |-
+                      Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
+                      which the namespace is managed.
                     items:
-                      description: Where people ask and review.
+                      description: A channel for requests and reviews.
                       enum:
                       - kubernetes
                       - http
@@ -367,7 +388,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   maxKeysPerRequest:
-                    description: 'Most keys that one request may change; 1 forbids change sets. Default: as in the parent, else 2000.'
+                    description: 'Maximum number of keys that one request can change; 1 forbids change sets. Default: inherited, else 2000.'
                     format: int32
                     maximum: 2000.0
                     minimum: 1.0
@@ -375,13 +396,15 @@ spec:
                     type: integer
                   minApprovers:
                     default: 1
-                    description: 'Distinct people, other than the requester, who must approve: 1 to 16. Default 1.'
+                    description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
                     format: int32
                     maximum: 16.0
                     minimum: 1.0
                     type: integer
                   publish:
-                    description: Who publishes what is approved.
+                    description: |-
+                      `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
+                      `automatic`.
                     enum:
                     - automatic
                     - manual
@@ -389,17 +412,23 @@ spec:
                     type: string
                   requireApproval:
                     default: true
-                    description: False lets publishers write directly over HTTP; such writes are audited as unreviewed. Default true.
+                    description: |-
+                      Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+                      unreviewed. Default: true.
                     type: boolean
                   rollback:
-                    description: How a rollback is done.
+                    description: |-
+                      `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
+                      else `reviewed`.
                     enum:
                     - instant
                     - reviewed
                     nullable: true
                     type: string
                   warnings:
-                    description: What a warning about a change does.
+                    description: |-
+                      `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
+                      else `warn`.
                     enum:
                     - warn
                     - deny
@@ -413,17 +442,19 @@ spec:
           status:
             default:
               reviews: []
-            description: What the operator sees of a config namespace.
+            description: The observed state of a config namespace.
             properties:
               clusterId:
-                description: 'Identity of the cluster that it is declared in: a cluster made anew knows nothing of it.'
+                description: |-
+                  ID of the cluster in which the namespace was created. A recreated cluster has another ID and does not contain
+                  it.
                 maxLength: 64
                 nullable: true
                 type: string
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled`, and where there is something to say `GovernancePending`,
-                  `Projected`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `SchemaValid`,
+                  `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -462,7 +493,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               governance:
-                description: Looser governance that waits for others to agree; what was in force still is.
+                description: A change that loosens governance and awaits approval. The previous settings stay in effect.
                 nullable: true
                 properties:
                   acceptedReviews:
@@ -472,26 +503,26 @@ spec:
                     maxProperties: 64
                     type: object
                   approvedBy:
-                    description: Who has agreed so far.
+                    description: Who has approved so far.
                     items:
                       maxLength: 600
                       type: string
                     maxItems: 32
                     type: array
                   digest:
-                    description: What a review binds to.
+                    description: Digest of the change. A review must give it as `reviewedDigest`.
                     maxLength: 71
                     type: string
                   loosens:
-                    description: What it loosens, in a line.
+                    description: One-line summary of what it loosens.
                     maxLength: 1024
                     type: string
                   requestId:
-                    description: The publish request in the cluster that decides about it.
+                    description: ID of the publish request for this change.
                     maxLength: 64
                     type: string
                   requestedBy:
-                    description: Who asked.
+                    description: Who submitted the change.
                     maxLength: 600
                     type: string
                 required:
@@ -501,38 +532,40 @@ spec:
                 - requestedBy
                 type: object
               governanceStamp:
-                description: Digest of the governance stamp in force.
+                description: Digest of the stamp (signed attestation) of the governance in effect.
                 maxLength: 71
                 nullable: true
                 type: string
               keys:
-                description: Keys with a published value, counted up to 10000.
+                description: Number of keys with a published value, capped at 10000.
                 format: int64
                 nullable: true
                 type: integer
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: The `metadata.generation` that this status describes.
                 format: int64
                 nullable: true
                 type: integer
               pendingRequests:
-                description: Publish requests that are not decided, also those made over HTTP; counted up to 10000.
+                description: Number of open publish requests, including those submitted over HTTP; capped at 10000.
                 format: int64
                 nullable: true
                 type: integer
               projections:
-                description: 'The projections in force: those of the last spec that the cluster did not refuse.'
+                description: 'The projections in effect: those of the last spec that the nodes did not reject.'
                 items:
-                  description: A `ConfigMap` in the same Kubernetes namespace that always holds the published values; see `docs/guides/projections.md`.
+                  description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
-                      description: Its name. One that somebody else has made is left alone.
+                      description: Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                       type: string
                     dialect:
-                      description: Who reads a dotenv file.
+                      description: |-
+                        The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
+                        Default: `sh`.
                       enum:
                       - sh
                       - docker
@@ -540,18 +573,20 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'True: also what the namespace inherits. Own keys only when not given.'
+                      description: 'Include inherited values. Default: false.'
                       nullable: true
                       type: boolean
                     fileName:
-                      description: 'Name of that file. Default: `config.json`, `config.yaml`, `config.env` or `config.properties`.'
+                      description: |-
+                        Name of the file, for all formats but `keys`. Default: `config.json`, `config.yaml`, `config.env` or
+                        `config.properties`.
                       maxLength: 253
                       minLength: 1
                       nullable: true
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
                       type: string
                     format:
-                      description: '`keys`: a file for each key. `json`, `yaml`, `dotenv` and `properties`: all of them in one file.'
+                      description: '`keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
                       enum:
                       - keys
                       - json
@@ -571,29 +606,29 @@ spec:
                 maxItems: 16
                 type: array
               refusedReviews:
-                description: Reviews that the cluster refused, with the reason.
+                description: Reviews that the nodes refused, with the reason.
                 items:
-                  description: A review that the cluster refused.
+                  description: A review that the nodes refused.
                   properties:
                     decision:
-                      description: What they decided.
+                      description: The decision that was refused.
                       maxLength: 32
                       type: string
                     message:
-                      description: The rule in words.
+                      description: Human-readable explanation.
                       maxLength: 1024
                       type: string
                     reason:
-                      description: Name of the rule that said no, such as `SelfApproval`.
+                      description: Machine-readable reason, such as `SelfApproval`.
                       maxLength: 64
                       type: string
                     reviewedAt:
-                      description: 'Time of the review''s stamp: tells a review that is given again from the one before.'
+                      description: Time of the review's stamp, which distinguishes a repeated review from the earlier one.
                       maxLength: 32
                       nullable: true
                       type: string
                     reviewer:
-                      description: Who.
+                      description: The reviewer's user name.
                       maxLength: 256
                       type: string
                   required:
@@ -609,17 +644,19 @@ spec:
                 x-kubernetes-list-type: map
               reviews:
                 default: []
-                description: 'The inbox: each admin who agrees to `governance` or not adds one entry, in their own name.'
+                description: Reviews of `governance`. Each admin approves or rejects it by adding one entry in their own name.
                 items:
                   description: One person's review.
                   properties:
                     comment:
-                      description: 'Why: at most 2048 bytes.'
+                      description: 'Review comment: at most 2048 bytes.'
                       maxLength: 2048
                       nullable: true
                       type: string
                     decision:
-                      description: '`Approve`, `Reject`, `Publish` what is approved where the namespace waits for that, or by the requester `Withdraw`.'
+                      description: |-
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
+                        only).
                       enum:
                       - Approve
                       - Reject
@@ -627,21 +664,21 @@ spec:
                       - Withdraw
                       type: string
                     reviewedDigest:
-                      description: '`status.digest` of what was reviewed.'
+                      description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
                       maxLength: 71
                       minLength: 1
                       type: string
                     reviewer:
-                      description: Own user name.
+                      description: The reviewer's own Kubernetes user name.
                       maxLength: 256
                       minLength: 1
                       type: string
                     stamp:
-                      description: Written by admission only.
+                      description: Attestation of the reviewer's identity and of this review. Written by admission only.
                       nullable: true
                       properties:
                         clusterId:
-                          description: The cluster it is for.
+                          description: ID of the cluster that the stamp is valid for.
                           maxLength: 64
                           type: string
                         groups:
@@ -652,7 +689,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: The key that signed.
+                          description: ID of the stamp key.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -660,7 +697,7 @@ spec:
                           maxLength: 64
                           type: string
                         requester:
-                          description: Its requester.
+                          description: Requester of the reviewed change.
                           maxLength: 256
                           type: string
                         signature:
@@ -668,11 +705,11 @@ spec:
                           maxLength: 88
                           type: string
                         time:
-                          description: When.
+                          description: Time of the review.
                           maxLength: 32
                           type: string
                         uid:
-                          description: User id, where there is one.
+                          description: User UID, if any.
                           maxLength: 256
                           nullable: true
                           type: string
@@ -706,7 +743,9 @@ spec:
                 nullable: true
                 type: integer
               signedGovernanceStamp:
-                description: Digest of the signed stamp in force, if the annotation holds its MAC. The next stamp names it as its predecessor.
+                description: |-
+                  Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
+                  predecessor.
                 maxLength: 71
                 nullable: true
                 type: string

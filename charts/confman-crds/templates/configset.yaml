@@ -43,19 +43,19 @@ spec:
         description: The desired values of up to 2000 keys of a config namespace. Each edit creates one PublishRequest, which others approve.
         properties:
           spec:
-            description: Desired values.
+            description: The desired values.
             properties:
               binaryValues:
                 additionalProperties:
                   type: string
-                description: Key to bytes in base64.
+                description: Map of key to bytes in base64.
                 type: object
               edit:
                 description: The last edit of the values. Written by admission only.
                 nullable: true
                 properties:
                   contributors:
-                    description: '`spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They may not approve.'
+                    description: '`spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They cannot approve.'
                     items:
                       type: string
                     type: array
@@ -69,11 +69,11 @@ spec:
                     nullable: true
                     type: string
                   requestedBy:
-                    description: Who made it.
+                    description: Who made the edit.
                     properties:
                       clusterId:
                         default: ''
-                        description: The cluster it is for.
+                        description: ID of the cluster that the stamp is valid for.
                         maxLength: 64
                         type: string
                       groups:
@@ -85,12 +85,12 @@ spec:
                         type: array
                       keyId:
                         default: ''
-                        description: The key that signed.
+                        description: ID of the stamp key.
                         maxLength: 64
                         type: string
                       nonce:
                         default: ''
-                        description: 'Makes it usable once: 32 hex digits.'
+                        description: 'Nonce that prevents replay: 32 hex digits.'
                         maxLength: 32
                         type: string
                       signature:
@@ -105,11 +105,11 @@ spec:
                         type: string
                       time:
                         default: ''
-                        description: When.
+                        description: Time of submission.
                         maxLength: 32
                         type: string
                       uid:
-                        description: User id, where there is one.
+                        description: User UID, if any.
                         maxLength: 256
                         nullable: true
                         type: string
@@ -127,13 +127,13 @@ spec:
               jsonValues:
                 additionalProperties:
                   type: string
-                description: 'Key to JSON text, for what Kubernetes would alter in `values`: `null` and very large numbers.'
+                description: 'Map of key to JSON text, for what Kubernetes would alter in `values`: `null` and very large numbers.'
                 type: object
               namespaceRef:
-                description: The `ConfigNamespace` in the same Kubernetes namespace.
+                description: The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfigNamespace`.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -142,7 +142,7 @@ spec:
                 - name
                 type: object
               onBehalfOf:
-                description: User names of the authors of the last edit; they may not approve it. Adding one replaces an open request.
+                description: User names of the authors of the last edit, who cannot approve it. Adding one replaces an open request.
                 items:
                   maxLength: 256
                   minLength: 1
@@ -153,17 +153,17 @@ spec:
                 description: 'Also request the deletion of keys that this object has published and no longer lists. Default: false.'
                 type: boolean
               reason:
-                description: 'Why the values were last edited: at most 2048 bytes. Changing only this creates no request.'
+                description: 'Reason for the last edit: at most 2048 bytes. Changing only this creates no request.'
                 maxLength: 2048
                 nullable: true
                 type: string
               secretRefs:
                 additionalProperties:
                   type: string
-                description: Key to the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`.
+                description: Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
                 type: object
               values:
-                description: Key to any JSON value without `null`. All values together may have 1 MiB, each 128 KiB.
+                description: Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -216,12 +216,12 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               driftedKeys:
-                description: The keys whose live value was changed from elsewhere.
+                description: The keys whose live value was changed outside this `ConfigSet`.
                 items:
                   type: string
                 type: array
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: The `metadata.generation` that this status describes.
                 format: int64
                 nullable: true
                 type: integer
@@ -239,7 +239,7 @@ spec:
                 nullable: true
                 type: string
               requestState:
-                description: Its last known state.
+                description: Last known state of that request.
                 nullable: true
                 type: string
               warnings:

@@ -42,28 +42,29 @@ spec:
         description: 'A cluster of Confman nodes: a StatefulSet that replicates configuration with Raft.'
         properties:
           spec:
-            description: A cluster of Confman nodes.
+            description: The desired state of a cluster.
             properties:
               adoptClusterId:
                 description: |-
-                  Id of the cluster whose Secrets and volumes a deleted object of this name has left: this one goes on with it, with all that it
-                  has. `rootAdmins`, `defaults` and `identity` are as they were. It stays in the spec, and cannot be changed once the cluster works.
+                  ID of a deleted cluster of this name whose retained Secrets and volumes this one adopts, with all data. The
+                  stored `rootAdmins`, `defaults` and `identity` stay in effect. Keep it in the spec; it is immutable once the
+                  cluster runs.
                 maxLength: 64
                 nullable: true
                 pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-[0-9]+)?$
                 type: string
               auth:
-                description: Who may call the nodes over HTTP.
+                description: API keys and `ServiceAccount` token verification for the HTTP API.
                 nullable: true
                 properties:
                   apiKeysSecretRef:
                     description: |-
-                      Secret with one entry an API key: its name, and `sha256:<hex>` of its text (`confman-node keys`). `NAME-api-keys`, if there is
-                      one, when not given.
+                      Secret with one entry per API key: the key's name, and `sha256:HEX` of its text (`confman-node keys`). Default:
+                      `CLUSTER-api-keys`, if it exists.
                     nullable: true
                     properties:
                       name:
-                        description: Its name.
+                        description: Name of the Secret, in the same Kubernetes namespace.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -71,7 +72,10 @@ spec:
                     - name
                     type: object
                   serviceAccountKeyDiscovery:
-                    description: Which issuer of `ServiceAccount` tokens nodes ask about unknown signing keys.
+                    description: |-
+                      Whether nodes use OIDC discovery for `ServiceAccount` signing keys that the operator has not yet delivered.
+                      `Auto`: only from issuers hosted by EKS, GKE and AKS. `Always`: from any issuer with a publicly trusted
+                      certificate; whoever controls its URL can sign tokens. `Never`: from none. Default: `Auto`.
                     enum:
                     - Auto
                     - Always
@@ -80,14 +84,14 @@ spec:
                     type: string
                 type: object
               backup:
-                description: Backups, by a schedule; none are taken when not given.
+                description: 'Scheduled backups, taken by the leader; see `docs/operations/backup-and-recovery.md`. Default: no backups.'
                 nullable: true
                 properties:
                   destination:
-                    description: Where they go.
+                    description: Bucket or shared volume that stores the backups.
                     properties:
                       claimName:
-                        description: '`PersistentVolumeClaim` (`ReadWriteMany`) that is mounted at the folder of the url.'
+                        description: '`PersistentVolumeClaim` (`ReadWriteMany`) that every node mounts at the directory of a `file:` URL.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -100,7 +104,7 @@ spec:
                         nullable: true
                         properties:
                           name:
-                            description: Its name.
+                            description: Name of the Secret, in the same Kubernetes namespace.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -109,8 +113,8 @@ spec:
                         type: object
                       url:
                         description: |-
-                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///FOLDER`
-                          with `claimName`.
+                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
+                          `file:///DIRECTORY` with `claimName`.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -126,14 +130,14 @@ spec:
                       rule: has(self.credentialsSecretRef) || !self.url.matches('^az://[^@/]*(/.*)?$')
                   intervalSeconds:
                     default: 86400
-                    description: Seconds between two backups; 0 takes them on demand only. Default a day.
+                    description: 'Seconds between backups; 0 means on demand only. Default: 86400 (daily).'
                     format: int64
                     maximum: 31536000.0
                     minimum: 0.0
                     type: integer
                   keep:
                     default: 7
-                    description: 'How many are kept: 1 to 1000. Default 7.'
+                    description: 'Number of backups to retain: 1 to 1000. Default: 7.'
                     format: int32
                     maximum: 1000.0
                     minimum: 1.0
@@ -142,21 +146,21 @@ spec:
                 - destination
                 type: object
               defaults:
-                description: What holds where nothing else is said.
+                description: Initial workflow and history retention of `/`. Immutable after bootstrap.
                 nullable: true
                 properties:
                   historyRetention:
-                    description: How long superseded versions stay where no namespace says it; for ever when not given.
+                    description: 'Retention of old versions in namespaces that set none. Default: keep all.'
                     nullable: true
                     properties:
                       days:
-                        description: Days that a version stays at least.
+                        description: Minimum number of days to retain a version.
                         format: int32
                         maximum: 36500.0
                         minimum: 0.0
                         type: integer
                       versions:
-                        description: 'Versions of a key that stay at least: 2 or more.'
+                        description: 'Minimum number of versions to retain per key: 2 or more.'
                         format: int32
                         maximum: 1000000.0
                         minimum: 2.0
@@ -166,13 +170,15 @@ spec:
                     - versions
                     type: object
                   workflow:
-                    description: Floor of every namespace's workflow; approval by one other person when not given.
+                    description: 'Workflow of `/`; no namespace can have a looser one. Default: one approval by another person.'
                     nullable: true
                     properties:
                       channels:
-                        description: 'Where people may ask and review: `kubernetes`, `http` or both. As in the parent when not given, else where the namespace is managed.'
+                        description: |-
+                          Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
+                          which the namespace is managed.
                         items:
-                          description: Where people ask and review.
+                          description: A channel for requests and reviews.
                           enum:
                           - kubernetes
                           - http
@@ -181,7 +187,7 @@ spec:
                         type: array
                         x-kubernetes-list-type: set
                       maxKeysPerRequest:
-                        description: 'Most keys that one request may change; 1 forbids change sets. Default: as in the parent, else 2000.'
+                        description: 'Maximum number of keys that one request can change; 1 forbids change sets. Default: inherited, else 2000.'
                         format: int32
                         maximum: 2000.0
                         minimum: 1.0
@@ -189,13 +195,15 @@ spec:
                         type: integer
                       minApprovers:
                         default: 1
-                        description: 'Distinct people, other than the requester, who must approve: 1 to 16. Default 1.'
+                        description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
                         format: int32
                         maximum: 16.0
                         minimum: 1.0
                         type: integer
                       publish:
-                        description: Who publishes what is approved.
+                        description: |-
+                          `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
+                          `automatic`.
                         enum:
                         - automatic
                         - manual
@@ -203,17 +211,23 @@ spec:
                         type: string
                       requireApproval:
                         default: true
-                        description: False lets publishers write directly over HTTP; such writes are audited as unreviewed. Default true.
+                        description: |-
+                          Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+                          unreviewed. Default: true.
                         type: boolean
                       rollback:
-                        description: How a rollback is done.
+                        description: |-
+                          `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
+                          else `reviewed`.
                         enum:
                         - instant
                         - reviewed
                         nullable: true
                         type: string
                       warnings:
-                        description: What a warning about a change does.
+                        description: |-
+                          `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
+                          else `warn`.
                         enum:
                         - warn
                         - deny
@@ -223,10 +237,11 @@ spec:
                 type: object
               delegations:
                 description: |-
-                  Which other Kubernetes namespaces may declare which config namespaces: at most 256; without an entry only this one may.
-                  Once the cluster exists, a change counts in the name of an admin of `/`, and waits for another where something is added.
+                  Which other Kubernetes namespaces may manage which config namespaces: at most 256. After bootstrap, only a root
+                  admin can change the list, and an addition needs another root admin's approval. Default: only the cluster's own
+                  Kubernetes namespace.
                 items:
-                  description: What objects of another Kubernetes namespace may declare.
+                  description: The config namespaces that another Kubernetes namespace may manage.
                   properties:
                     kubernetesNamespace:
                       description: The Kubernetes namespace.
@@ -234,7 +249,7 @@ spec:
                       minLength: 1
                       type: string
                     paths:
-                      description: 'Paths of config namespaces, such as `/teams/payments`; what is below them may be declared as well: 1 to 64.'
+                      description: 'Paths of config namespaces, such as `/teams/payments`, each with its descendants: 1 to 64.'
                       items:
                         maxLength: 512
                         minLength: 1
@@ -254,12 +269,12 @@ spec:
                 x-kubernetes-list-type: map
               encryptionKeySecretRef:
                 description: |-
-                  Secret whose entry `keys` has the keys that seal secret values: lines of `NAME:BASE64` of 32 random bytes, the first seals,
-                  all open. Without it, values that have to be sealed are refused.
+                  Secret with the encryption keys for secret values. Its `keys` entry has `NAME:BASE64` lines of 32 random bytes;
+                  the first encrypts and all decrypt. Without it, nodes reject values that need encryption.
                 nullable: true
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the Secret, in the same Kubernetes namespace.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -268,19 +283,19 @@ spec:
                 type: object
               identity:
                 description: |-
-                  What can authenticate people and workloads. Once the cluster exists, a change counts in the name of an admin of `/`, and
-                  waits for another.
+                  Authentication of people and workloads: OIDC issuers, client certificates and identity rules. After bootstrap,
+                  only a root admin can change it, with another root admin's approval.
                 nullable: true
                 properties:
                   aliases:
                     additionalProperties:
                       type: string
-                    description: 'Login to person, as subjects: who logs in as the first is the second.'
+                    description: Map of login to person, both as subjects, so that several logins count as one person.
                     maxProperties: 256
                     type: object
                   anonymousReads:
                     default: false
-                    description: Whether callers without a credential may read, by the roles of `user:anonymous/anonymous`.
+                    description: 'Lets unauthenticated callers read, with the roles of `user:anonymous/anonymous`. Default: false.'
                     type: boolean
                   awsRoles:
                     description: |-
@@ -293,15 +308,16 @@ spec:
                     maxItems: 64
                     type: array
                   clientCaPem:
-                    description: CA certificates, as PEM, whose client certificates log people in, in the realm `mtls`.
+                    description: PEM CA certificates that verify people's client certificates (mutual TLS), in the realm `mtls`.
                     maxLength: 65536
                     minLength: 1
                     nullable: true
                     type: string
                   groups:
                     description: |-
-                      Which groups of Kubernetes users count, as subjects in which `*` stands for any text, such as `group:payments-*`: at most 64
-                      patterns. A user in more than 200 matching groups (64 at cluster version 1) cannot submit or review. All but `system:*` when not given.
+                      Which Kubernetes groups Confman considers, as up to 64 patterns such as `group:payments-*`; `*` matches any
+                      text. A user in more than 200 matching groups (64 at cluster version 1) cannot submit or review. Default: all
+                      but `system:*`.
                     items:
                       maxLength: 256
                       minLength: 1
@@ -310,7 +326,9 @@ spec:
                     maxItems: 64
                     type: array
                   humans:
-                    description: Which users are people; everybody whom Kubernetes does not use itself when not given.
+                    description: |-
+                      Which users count as people; only people can approve. Default: all but known machine and shared admin names, as
+                      `preset` defines them.
                     nullable: true
                     properties:
                       exclude:
@@ -324,8 +342,8 @@ spec:
                         type: array
                       include:
                         description: |-
-                          Up to 64 `user:` patterns, or `group:` patterns whose members are all people. Default: `user:*`. Bare IDs need a group or a
-                          pattern more specific than `user:*` and `user:REALM/*`.
+                          Up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*` matches any text. Bare IDs
+                          need a group or a pattern more specific than `user:*` and `user:REALM/*`. Default: `user:*`.
                         items:
                           maxLength: 256
                           minLength: 1
@@ -335,12 +353,14 @@ spec:
                         type: array
                     type: object
                   issuers:
-                    description: 'Issuers of bearer tokens (`OpenID` Connect), each of another URL and realm: at most 16.'
+                    description: |-
+                      OIDC issuers of JWT bearer tokens, each with a unique URL and realm: at most 16. See
+                      `docs/security/authentication.md`.
                     items:
-                      description: One issuer of bearer tokens.
+                      description: An OIDC issuer.
                       properties:
                         algorithms:
-                          description: Accepted signatures; RS256 and ES256 when not given.
+                          description: 'Accepted JWT signature algorithms. Default: `RS256` and `ES256`.'
                           items:
                             maxLength: 8
                             minLength: 1
@@ -348,7 +368,7 @@ spec:
                           maxItems: 9
                           type: array
                         audiences:
-                          description: 'A token must name one of these as `aud`: 1 to 16.'
+                          description: 'Accepted values of the `aud` claim: 1 to 16.'
                           items:
                             maxLength: 256
                             minLength: 1
@@ -357,13 +377,15 @@ spec:
                           minItems: 1
                           type: array
                         caPem:
-                          description: CA certificates, as PEM, for fetching the keys; the usual public ones when not given.
+                          description: 'PEM CA certificates to trust when fetching the signing keys. Default: public CAs.'
                           maxLength: 65536
                           minLength: 1
                           nullable: true
                           type: string
                         console:
-                          description: Offers this issuer as a login in the web console.
+                          description: |-
+                            Offers this issuer as a login in the web console, through a public OIDC client with PKCE. Register the console's
+                            `/ui/callback` as its redirect URI.
                           nullable: true
                           properties:
                             clientId:
@@ -391,34 +413,38 @@ spec:
                           - clientId
                           type: object
                         groupsClaim:
-                          description: Claim with the list of groups; no groups when not given.
+                          description: 'Claim that holds the list of groups. Default: no groups.'
                           maxLength: 256
                           minLength: 1
                           nullable: true
                           type: string
                         jwks:
-                          description: Its keys themselves (JWKS, as JSON text), for an issuer that nodes cannot reach.
+                          description: Its signing keys (JWKS) as JSON text, for an issuer that nodes cannot reach.
                           maxLength: 65536
                           minLength: 1
                           nullable: true
                           type: string
                         jwksUrl:
-                          description: URL of its keys (JWKS); discovered below `url` when neither this nor `jwks` is given.
+                          description: 'URL of its signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.'
                           maxLength: 512
                           minLength: 1
                           nullable: true
                           type: string
                         realm:
-                          description: 'Realm of its logins: `user:REALM/NAME`; `kubernetes` for service accounts.'
+                          description: Realm of its users, as in `user:REALM/NAME`; `kubernetes` for `ServiceAccount` tokens.
                           maxLength: 63
                           minLength: 1
                           type: string
                         requireEmailVerified:
-                          description: 'With `usernameClaim: email`, whether tokens without `email_verified` are rejected. Default: true. Entra ID needs false.'
+                          description: |-
+                            With `usernameClaim: email`, whether nodes reject tokens without `email_verified`. Entra ID needs false.
+                            Default: true.
                           nullable: true
                           type: boolean
                         subjects:
-                          description: Whom an issuer authenticates.
+                          description: |-
+                            What its tokens identify: `people`, Kubernetes `serviceAccounts`, or `machines` such as CI jobs, which can
+                            submit but never approve. Default: `people`.
                           enum:
                           - people
                           - serviceAccounts
@@ -426,12 +452,12 @@ spec:
                           nullable: true
                           type: string
                         url:
-                          description: '`iss` of its tokens, exactly: an https URL.'
+                          description: Issuer URL (https). It must equal the tokens' `iss` claim exactly.
                           maxLength: 512
                           minLength: 1
                           type: string
                         usernameClaim:
-                          description: Claim with the name of the login; `sub` when not given.
+                          description: 'Claim that holds the user name. Default: `sub`.'
                           maxLength: 256
                           minLength: 1
                           nullable: true
@@ -444,7 +470,10 @@ spec:
                     maxItems: 16
                     type: array
                   preset:
-                    description: A platform's user-name formats.
+                    description: |-
+                      The platform that authenticates Kubernetes users, which decides the names that count as people; see
+                      `docs/security/platforms.md`. Clusters created by version 0.1 keep their legacy rules until this is set.
+                      Default: `Generic`.
                     enum:
                     - Generic
                     - EKS
@@ -455,17 +484,19 @@ spec:
                     type: string
                 type: object
               image:
-                description: Image of `confman-node`. Defaults to the operator's node image when the cluster is created; omitting it later keeps `status.image`.
+                description: |-
+                  Container image of `confman-node`. Default: the operator's node image when the cluster is created; omitting it
+                  later keeps `status.image`.
                 maxLength: 512
                 minLength: 1
                 type: string
               imagePullSecrets:
-                description: 'Secrets with the credentials of the image''s registry, as in a pod: at most 16.'
+                description: 'Image pull Secrets, as in a pod: at most 16.'
                 items:
                   description: A Secret in the same Kubernetes namespace.
                   properties:
                     name:
-                      description: Its name.
+                      description: Name of the Secret, in the same Kubernetes namespace.
                       maxLength: 253
                       minLength: 1
                       type: string
@@ -478,48 +509,52 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               limits:
-                description: Limits of the nodes.
+                description: Disk, login, connection and watch limits of each node.
                 nullable: true
                 properties:
                   diskReserveBytes:
                     description: |-
-                      Bytes of the volume that stay free, an eighth of a small volume at most; below, writes are refused. 256 MiB when
-                      not given.
+                      Free disk space in bytes below which writes are refused; capped at an eighth of the volume. Default: 268435456
+                      (256 MiB).
                     format: int64
                     maximum: 1099511627776.0
                     minimum: 0.0
                     nullable: true
                     type: integer
                   loginFailures:
-                    description: Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled. Default 20.
+                    description: |-
+                      Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled. Default:
+                      20.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
                     nullable: true
                     type: integer
                   maxConnections:
-                    description: Open client connections, besides those that carry a stream or long poll. Default 4096.
+                    description: 'Maximum client connections, not counting those that carry a stream or long poll. Default: 4096.'
                     format: int64
                     maximum: 1000000.0
                     minimum: 2.0
                     nullable: true
                     type: integer
                   maxConnectionsPerAddress:
-                    description: Open connections of one address; by default as many as it leaves free. Trusted proxies and sidecars are exempt.
+                    description: 'Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free.'
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
                     nullable: true
                     type: integer
                   maxWatches:
-                    description: Concurrent streams and long polls, the operator's one included. Default 16384.
+                    description: 'Maximum concurrent streams and long polls, including the operator''s. Default: 16384.'
                     format: int64
                     maximum: 1000000.0
                     minimum: 2.0
                     nullable: true
                     type: integer
                   maxWatchesPerPrincipal:
-                    description: Concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default 1024.
+                    description: |-
+                      Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default:
+                      1024.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -527,13 +562,13 @@ spec:
                     type: integer
                 type: object
               metadata:
-                description: Labels and annotations of what the operator makes for the cluster.
+                description: Extra labels and annotations for the objects that the operator creates.
                 nullable: true
                 properties:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: 'On all of it but Secrets and the claims of volumes: at most 32.'
+                    description: 'Annotations for all generated objects except Secrets and persistent volume claims: at most 32.'
                     maxProperties: 32
                     type: object
                     x-kubernetes-validations:
@@ -542,7 +577,7 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
-                    description: 'On all of it but the claims of volumes, such as who pays for it: at most 32.'
+                    description: 'Labels for all generated objects except persistent volume claims: at most 32.'
                     maxProperties: 32
                     type: object
                     x-kubernetes-validations:
@@ -550,7 +585,7 @@ spec:
                       rule: self.all(name, !name.startsWith('confman.io/') && !(name in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))
                 type: object
               network:
-                description: Reverse proxies in front of the nodes, and the proxy for their outgoing requests.
+                description: Trusted reverse proxies, the egress proxy and the console's URL.
                 nullable: true
                 properties:
                   consoleUrl:
@@ -569,7 +604,7 @@ spec:
                         nullable: true
                         properties:
                           name:
-                            description: Its name.
+                            description: Name of the Secret, in the same Kubernetes namespace.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -586,7 +621,7 @@ spec:
                         maxItems: 64
                         type: array
                       url:
-                        description: Its URL without credentials, such as `http://proxy.example.com:3128`.
+                        description: Proxy URL without credentials, such as `http://proxy.example.com:3128`. The proxy must support `CONNECT`.
                         maxLength: 300
                         minLength: 1
                         pattern: ^http://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:([0-9]{1,4}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?/?$
@@ -607,8 +642,8 @@ spec:
                     type: object
                   trustedProxies:
                     description: |-
-                      Networks of the reverse proxies whose `X-Forwarded-For` names the client, such as `10.0.8.0/24`: at most 32. Anything in them can
-                      claim any client address.
+                      CIDRs of the reverse proxies whose `X-Forwarded-For` header nodes trust, such as `10.0.8.0/24`: at most 32. Any
+                      host in them can claim any client address.
                     items:
                       maxLength: 43
                       minLength: 1
@@ -620,31 +655,31 @@ spec:
                       rule: self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())
                 type: object
               observability:
-                description: Logs and spans of the nodes.
+                description: Logging and tracing. Nodes always serve Prometheus metrics on port 9090.
                 nullable: true
                 properties:
                   log:
-                    description: What is logged, such as `info` or `info,confman_node=debug`.
+                    description: 'Log level or filter, such as `info,confman_node=debug`. Default: `info`.'
                     maxLength: 1024
                     minLength: 1
                     nullable: true
                     type: string
                   tracing:
-                    description: Where spans go; none are made when not given.
+                    description: 'OpenTelemetry tracing, exported by OTLP over gRPC. Default: disabled.'
                     nullable: true
                     properties:
                       endpoint:
-                        description: Who receives them, such as `http://collector.monitoring:4317`.
+                        description: URL of the OTLP collector, such as `http://collector.monitoring:4317`.
                         maxLength: 512
                         minLength: 1
                         pattern: ^https?://
                         type: string
                       headersSecretRef:
-                        description: Secret whose entry `headers` has what the receiver asks for, as `NAME=VALUE` with commas between.
+                        description: Secret whose `headers` entry has the headers for the collector, as comma-separated `NAME=VALUE` pairs.
                         nullable: true
                         properties:
                           name:
-                            description: Its name.
+                            description: Name of the Secret, in the same Kubernetes namespace.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -652,7 +687,7 @@ spec:
                         - name
                         type: object
                       samplingRatePerMillion:
-                        description: How many of a million traces are kept, where the caller has not decided it; all when not given.
+                        description: 'Traces sampled per million, unless the caller made the sampling decision. Default: all.'
                         format: int32
                         maximum: 1000000.0
                         minimum: 0.0
@@ -664,41 +699,41 @@ spec:
                 type: object
               paused:
                 description: |-
-                  While this is true, the operator changes no members, pods, volumes or other objects of the cluster. It still renews certificates,
-                  stamp keys and `ServiceAccount` signing keys.
+                  Pauses reconciliation: the operator changes no members, pods, volumes or other objects of the cluster. It still
+                  rotates certificates, stamp keys and `ServiceAccount` signing keys. Default: false.
                 type: boolean
               placement:
-                description: Where the pods may run.
+                description: 'Pod scheduling. Default: pods spread across the available hosts and zones.'
                 nullable: true
                 properties:
                   affinity:
-                    description: On which Kubernetes nodes, near which pods, and far from which.
+                    description: Node affinity, pod affinity and pod anti-affinity, as in a pod.
                     nullable: true
                     properties:
                       nodeAffinity:
-                        description: On which Kubernetes nodes.
+                        description: Node affinity, as in a pod.
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences, which are added up.
+                            description: Preferences. The scheduler adds up the weights of those that match.
                             items:
-                              description: A preference for Kubernetes nodes.
+                              description: A weighted node selector term.
                               properties:
                                 preference:
-                                  description: What is preferred.
+                                  description: The preferred node selector term.
                                   properties:
                                     matchExpressions:
-                                      description: Its labels.
+                                      description: Requirements on node labels.
                                       items:
-                                        description: One requirement of a [`NodeTerm`].
+                                        description: A node selector requirement.
                                         properties:
                                           key:
-                                            description: Label or field.
+                                            description: Label key or field name.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -708,7 +743,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`, one number for `Gt` and `Lt`.
+                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -721,17 +756,17 @@ spec:
                                       maxItems: 32
                                       type: array
                                     matchFields:
-                                      description: 'Its fields: `metadata.name` only.'
+                                      description: 'Requirements on node fields: `metadata.name` only.'
                                       items:
-                                        description: One requirement of a [`NodeTerm`].
+                                        description: A node selector requirement.
                                         properties:
                                           key:
-                                            description: Label or field.
+                                            description: Label key or field name.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -741,7 +776,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`, one number for `Gt` and `Lt`.
+                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -755,7 +790,7 @@ spec:
                                       type: array
                                   type: object
                                 weight:
-                                  description: How much it counts.
+                                  description: 'Weight: 1 to 100.'
                                   format: int32
                                   maximum: 100.0
                                   minimum: 1.0
@@ -767,26 +802,26 @@ spec:
                             maxItems: 16
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: Without such a node a pod waits.
+                            description: 'Hard requirement: a pod stays pending until a Kubernetes node matches.'
                             nullable: true
                             properties:
                               nodeSelectorTerms:
-                                description: The terms.
+                                description: Node selector terms; at least one must match.
                                 items:
-                                  description: What a Kubernetes node must be like; an empty term matches none.
+                                  description: Requirements that must all match. An empty term matches no Kubernetes node.
                                   properties:
                                     matchExpressions:
-                                      description: Its labels.
+                                      description: Requirements on node labels.
                                       items:
-                                        description: One requirement of a [`NodeTerm`].
+                                        description: A node selector requirement.
                                         properties:
                                           key:
-                                            description: Label or field.
+                                            description: Label key or field name.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -796,7 +831,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`, one number for `Gt` and `Lt`.
+                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -809,17 +844,17 @@ spec:
                                       maxItems: 32
                                       type: array
                                     matchFields:
-                                      description: 'Its fields: `metadata.name` only.'
+                                      description: 'Requirements on node fields: `metadata.name` only.'
                                       items:
-                                        description: One requirement of a [`NodeTerm`].
+                                        description: A node selector requirement.
                                         properties:
                                           key:
-                                            description: Label or field.
+                                            description: Label key or field name.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -829,7 +864,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`, one number for `Gt` and `Lt`.
+                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -850,33 +885,33 @@ spec:
                             type: object
                         type: object
                       podAffinity:
-                        description: Near which pods.
+                        description: Pod affinity, as in a pod.
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences, which are added up.
+                            description: Preferences. The scheduler adds up the weights of those that match.
                             items:
-                              description: A preference for, or against, being near pods.
+                              description: A weighted pod affinity term.
                               properties:
                                 podAffinityTerm:
-                                  description: Near which pods.
+                                  description: The preferred pod affinity term.
                                   properties:
                                     labelSelector:
-                                      description: Which pods; none when not given. Those of this cluster have the label `app.kubernetes.io/instance` with its name.
+                                      description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
                                       nullable: true
                                       properties:
                                         matchExpressions:
-                                          description: Requirements of labels.
+                                          description: Label selector requirements that must all match.
                                           items:
-                                            description: One requirement of a [`LabelSelector`].
+                                            description: A label selector requirement.
                                             properties:
                                               key:
-                                                description: The label.
+                                                description: Label key.
                                                 maxLength: 317
                                                 minLength: 1
                                                 type: string
                                               operator:
-                                                description: How it compares with `values`.
+                                                description: Relationship of the key to `values`.
                                                 enum:
                                                 - In
                                                 - NotIn
@@ -884,7 +919,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: None for `Exists` and `DoesNotExist`.
+                                                description: Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -899,26 +934,26 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: Labels and their values.
+                                          description: Labels that must all match.
                                           maxProperties: 32
                                           type: object
                                       type: object
                                     namespaceSelector:
-                                      description: The same by labels; an empty one selects all.
+                                      description: Selects those namespaces by label. An empty selector matches all.
                                       nullable: true
                                       properties:
                                         matchExpressions:
-                                          description: Requirements of labels.
+                                          description: Label selector requirements that must all match.
                                           items:
-                                            description: One requirement of a [`LabelSelector`].
+                                            description: A label selector requirement.
                                             properties:
                                               key:
-                                                description: The label.
+                                                description: Label key.
                                                 maxLength: 317
                                                 minLength: 1
                                                 type: string
                                               operator:
-                                                description: How it compares with `values`.
+                                                description: Relationship of the key to `values`.
                                                 enum:
                                                 - In
                                                 - NotIn
@@ -926,7 +961,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: None for `Exists` and `DoesNotExist`.
+                                                description: Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -941,12 +976,12 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: Labels and their values.
+                                          description: Labels that must all match.
                                           maxProperties: 32
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: Kubernetes namespaces of the pods; that of the cluster when neither this nor `namespaceSelector` is given.
+                                      description: 'Kubernetes namespaces of the pods. Default: the cluster''s, unless `namespaceSelector` is set.'
                                       items:
                                         maxLength: 63
                                         minLength: 1
@@ -954,7 +989,7 @@ spec:
                                       maxItems: 32
                                       type: array
                                     topologyKey:
-                                      description: Label of Kubernetes nodes whose values are the places, such as `kubernetes.io/hostname`.
+                                      description: Node label that defines the topology domains, such as `kubernetes.io/hostname`.
                                       maxLength: 317
                                       minLength: 1
                                       type: string
@@ -962,7 +997,7 @@ spec:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: How much it counts.
+                                  description: 'Weight: 1 to 100.'
                                   format: int32
                                   maximum: 100.0
                                   minimum: 1.0
@@ -974,26 +1009,26 @@ spec:
                             maxItems: 16
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: Without such a place a pod waits.
+                            description: 'Hard requirements: a pod stays pending until all are met.'
                             items:
-                              description: Pods, and what counts as the same place.
+                              description: A set of pods and a topology domain.
                               properties:
                                 labelSelector:
-                                  description: Which pods; none when not given. Those of this cluster have the label `app.kubernetes.io/instance` with its name.
+                                  description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
                                   nullable: true
                                   properties:
                                     matchExpressions:
-                                      description: Requirements of labels.
+                                      description: Label selector requirements that must all match.
                                       items:
-                                        description: One requirement of a [`LabelSelector`].
+                                        description: A label selector requirement.
                                         properties:
                                           key:
-                                            description: The label.
+                                            description: Label key.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -1001,7 +1036,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`.
+                                            description: Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -1016,26 +1051,26 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: Labels and their values.
+                                      description: Labels that must all match.
                                       maxProperties: 32
                                       type: object
                                   type: object
                                 namespaceSelector:
-                                  description: The same by labels; an empty one selects all.
+                                  description: Selects those namespaces by label. An empty selector matches all.
                                   nullable: true
                                   properties:
                                     matchExpressions:
-                                      description: Requirements of labels.
+                                      description: Label selector requirements that must all match.
                                       items:
-                                        description: One requirement of a [`LabelSelector`].
+                                        description: A label selector requirement.
                                         properties:
                                           key:
-                                            description: The label.
+                                            description: Label key.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -1043,7 +1078,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`.
+                                            description: Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -1058,12 +1093,12 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: Labels and their values.
+                                      description: Labels that must all match.
                                       maxProperties: 32
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: Kubernetes namespaces of the pods; that of the cluster when neither this nor `namespaceSelector` is given.
+                                  description: 'Kubernetes namespaces of the pods. Default: the cluster''s, unless `namespaceSelector` is set.'
                                   items:
                                     maxLength: 63
                                     minLength: 1
@@ -1071,7 +1106,7 @@ spec:
                                   maxItems: 32
                                   type: array
                                 topologyKey:
-                                  description: Label of Kubernetes nodes whose values are the places, such as `kubernetes.io/hostname`.
+                                  description: Node label that defines the topology domains, such as `kubernetes.io/hostname`.
                                   maxLength: 317
                                   minLength: 1
                                   type: string
@@ -1082,33 +1117,33 @@ spec:
                             type: array
                         type: object
                       podAntiAffinity:
-                        description: Far from which pods.
+                        description: Pod anti-affinity, as in a pod.
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences, which are added up.
+                            description: Preferences. The scheduler adds up the weights of those that match.
                             items:
-                              description: A preference for, or against, being near pods.
+                              description: A weighted pod affinity term.
                               properties:
                                 podAffinityTerm:
-                                  description: Near which pods.
+                                  description: The preferred pod affinity term.
                                   properties:
                                     labelSelector:
-                                      description: Which pods; none when not given. Those of this cluster have the label `app.kubernetes.io/instance` with its name.
+                                      description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
                                       nullable: true
                                       properties:
                                         matchExpressions:
-                                          description: Requirements of labels.
+                                          description: Label selector requirements that must all match.
                                           items:
-                                            description: One requirement of a [`LabelSelector`].
+                                            description: A label selector requirement.
                                             properties:
                                               key:
-                                                description: The label.
+                                                description: Label key.
                                                 maxLength: 317
                                                 minLength: 1
                                                 type: string
                                               operator:
-                                                description: How it compares with `values`.
+                                                description: Relationship of the key to `values`.
                                                 enum:
                                                 - In
                                                 - NotIn
@@ -1116,7 +1151,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: None for `Exists` and `DoesNotExist`.
+                                                description: Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -1131,26 +1166,26 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: Labels and their values.
+                                          description: Labels that must all match.
                                           maxProperties: 32
                                           type: object
                                       type: object
                                     namespaceSelector:
-                                      description: The same by labels; an empty one selects all.
+                                      description: Selects those namespaces by label. An empty selector matches all.
                                       nullable: true
                                       properties:
                                         matchExpressions:
-                                          description: Requirements of labels.
+                                          description: Label selector requirements that must all match.
                                           items:
-                                            description: One requirement of a [`LabelSelector`].
+                                            description: A label selector requirement.
                                             properties:
                                               key:
-                                                description: The label.
+                                                description: Label key.
                                                 maxLength: 317
                                                 minLength: 1
                                                 type: string
                                               operator:
-                                                description: How it compares with `values`.
+                                                description: Relationship of the key to `values`.
                                                 enum:
                                                 - In
                                                 - NotIn
@@ -1158,7 +1193,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: None for `Exists` and `DoesNotExist`.
+                                                description: Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -1173,12 +1208,12 @@ spec:
                                         matchLabels:
                                           additionalProperties:
                                             type: string
-                                          description: Labels and their values.
+                                          description: Labels that must all match.
                                           maxProperties: 32
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: Kubernetes namespaces of the pods; that of the cluster when neither this nor `namespaceSelector` is given.
+                                      description: 'Kubernetes namespaces of the pods. Default: the cluster''s, unless `namespaceSelector` is set.'
                                       items:
                                         maxLength: 63
                                         minLength: 1
@@ -1186,7 +1221,7 @@ spec:
                                       maxItems: 32
                                       type: array
                                     topologyKey:
-                                      description: Label of Kubernetes nodes whose values are the places, such as `kubernetes.io/hostname`.
+                                      description: Node label that defines the topology domains, such as `kubernetes.io/hostname`.
                                       maxLength: 317
                                       minLength: 1
                                       type: string
@@ -1194,7 +1229,7 @@ spec:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: How much it counts.
+                                  description: 'Weight: 1 to 100.'
                                   format: int32
                                   maximum: 100.0
                                   minimum: 1.0
@@ -1206,26 +1241,26 @@ spec:
                             maxItems: 16
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: Without such a place a pod waits.
+                            description: 'Hard requirements: a pod stays pending until all are met.'
                             items:
-                              description: Pods, and what counts as the same place.
+                              description: A set of pods and a topology domain.
                               properties:
                                 labelSelector:
-                                  description: Which pods; none when not given. Those of this cluster have the label `app.kubernetes.io/instance` with its name.
+                                  description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
                                   nullable: true
                                   properties:
                                     matchExpressions:
-                                      description: Requirements of labels.
+                                      description: Label selector requirements that must all match.
                                       items:
-                                        description: One requirement of a [`LabelSelector`].
+                                        description: A label selector requirement.
                                         properties:
                                           key:
-                                            description: The label.
+                                            description: Label key.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -1233,7 +1268,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`.
+                                            description: Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -1248,26 +1283,26 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: Labels and their values.
+                                      description: Labels that must all match.
                                       maxProperties: 32
                                       type: object
                                   type: object
                                 namespaceSelector:
-                                  description: The same by labels; an empty one selects all.
+                                  description: Selects those namespaces by label. An empty selector matches all.
                                   nullable: true
                                   properties:
                                     matchExpressions:
-                                      description: Requirements of labels.
+                                      description: Label selector requirements that must all match.
                                       items:
-                                        description: One requirement of a [`LabelSelector`].
+                                        description: A label selector requirement.
                                         properties:
                                           key:
-                                            description: The label.
+                                            description: Label key.
                                             maxLength: 317
                                             minLength: 1
                                             type: string
                                           operator:
-                                            description: How it compares with `values`.
+                                            description: Relationship of the key to `values`.
                                             enum:
                                             - In
                                             - NotIn
@@ -1275,7 +1310,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: None for `Exists` and `DoesNotExist`.
+                                            description: Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -1290,12 +1325,12 @@ spec:
                                     matchLabels:
                                       additionalProperties:
                                         type: string
-                                      description: Labels and their values.
+                                      description: Labels that must all match.
                                       maxProperties: 32
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: Kubernetes namespaces of the pods; that of the cluster when neither this nor `namespaceSelector` is given.
+                                  description: 'Kubernetes namespaces of the pods. Default: the cluster''s, unless `namespaceSelector` is set.'
                                   items:
                                     maxLength: 63
                                     minLength: 1
@@ -1303,7 +1338,7 @@ spec:
                                   maxItems: 32
                                   type: array
                                 topologyKey:
-                                  description: Label of Kubernetes nodes whose values are the places, such as `kubernetes.io/hostname`.
+                                  description: Node label that defines the topology domains, such as `kubernetes.io/hostname`.
                                   maxLength: 317
                                   minLength: 1
                                   type: string
@@ -1317,22 +1352,22 @@ spec:
                   nodeSelector:
                     additionalProperties:
                       type: string
-                    description: Labels that a Kubernetes node must have.
+                    description: 'Node selector, as in a pod: labels that a Kubernetes node must have.'
                     maxProperties: 32
                     type: object
                   priorityClassName:
-                    description: Priority class; pods of a store should outlive those that read from it.
+                    description: Priority class of the pods. Choose a higher priority than that of the applications that read from them.
                     maxLength: 253
                     minLength: 1
                     nullable: true
                     type: string
                   tolerations:
-                    description: Taints of Kubernetes nodes that are no obstacle.
+                    description: Tolerations for the cluster's pods.
                     items:
-                      description: A taint that is no obstacle, as in a pod.
+                      description: A toleration, as in a pod.
                       properties:
                         effect:
-                          description: Effect of the taint; every effect when not given.
+                          description: 'Taint effect. Default: all effects.'
                           enum:
                           - NoSchedule
                           - PreferNoSchedule
@@ -1340,25 +1375,25 @@ spec:
                           nullable: true
                           type: string
                         key:
-                          description: Key of the taint; every key when not given, with the operator `Exists`.
+                          description: Taint key. Omit it, with the operator `Exists`, to match all keys.
                           maxLength: 317
                           minLength: 1
                           nullable: true
                           type: string
                         operator:
-                          description: '`Exists` or `Equal`; `Equal` when not given.'
+                          description: '`Exists` or `Equal`. Default: `Equal`.'
                           enum:
                           - Exists
                           - Equal
                           nullable: true
                           type: string
                         tolerationSeconds:
-                          description: How long a pod stays once the taint `NoExecute` is there; for ever when not given.
+                          description: 'Seconds before a `NoExecute` taint evicts the pod. Default: never.'
                           format: int64
                           nullable: true
                           type: integer
                         value:
-                          description: Value of the taint, with `Equal`.
+                          description: Taint value, for the operator `Equal`.
                           maxLength: 63
                           nullable: true
                           type: string
@@ -1366,23 +1401,23 @@ spec:
                     maxItems: 32
                     type: array
                   topologySpreadConstraints:
-                    description: How evenly pods are spread, instead of the default.
+                    description: Topology spread constraints for the cluster's pods. They replace the default spread across hosts and zones.
                     items:
-                      description: How evenly pods are spread, as in a pod; it is always about the pods of this cluster.
+                      description: A topology spread constraint, as in a pod. It always selects this cluster's pods.
                       properties:
                         maxSkew:
-                          description: By how many pods two places may differ.
+                          description: Largest allowed difference in the number of pods between two domains.
                           format: int32
                           maximum: 7.0
                           minimum: 1.0
                           type: integer
                         topologyKey:
-                          description: Label of Kubernetes nodes whose values are the places, such as `topology.kubernetes.io/zone`.
+                          description: Node label that defines the topology domains, such as `topology.kubernetes.io/zone`.
                           maxLength: 317
                           minLength: 1
                           type: string
                         whenUnsatisfiable:
-                          description: What happens to a pod that fits nowhere.
+                          description: What the scheduler does with a pod that cannot satisfy the constraint.
                           enum:
                           - DoNotSchedule
                           - ScheduleAnyway
@@ -1396,34 +1431,35 @@ spec:
                     type: array
                 type: object
               raft:
-                description: Settings of the Raft log.
+                description: Raft snapshots, log retention and election timing.
                 nullable: true
                 properties:
                   electionTimeoutMilliseconds:
                     description: |-
-                      Shortest election timeout in milliseconds, 400 when not given; the longest is 7/4 of it. A leader that is silent for the sum of both
-                      is replaced. More of it suits nodes that are far from each other, or stand still at times.
+                      Minimum election timeout in milliseconds, at least twice the heartbeat interval; the maximum is 7/4 of it.
+                      Followers replace a leader that is silent for the sum of both. Raise it for high latency or stalling hosts.
+                      Default: 400.
                     format: int64
                     maximum: 10000.0
                     minimum: 100.0
                     nullable: true
                     type: integer
                   heartbeatMilliseconds:
-                    description: Milliseconds between two heartbeats of the leader; 150 when not given.
+                    description: 'The leader''s heartbeat interval in milliseconds. Default: 150.'
                     format: int64
                     maximum: 1000.0
                     minimum: 50.0
                     nullable: true
                     type: integer
                   keepLogEntries:
-                    description: Entries that stay in the log behind a snapshot, for nodes that were away for a moment; 200000 when not given.
+                    description: 'Log entries retained after a snapshot, so that lagging followers can catch up. Default: 200000.'
                     format: int64
                     maximum: 10000000.0
                     minimum: 0.0
                     nullable: true
                     type: integer
                   snapshotLogBytes:
-                    description: Bytes of log since the last snapshot that trigger the next; 64 MiB when not given.
+                    description: 'Log size in bytes since the last snapshot that triggers a new one. Default: 67108864 (64 MiB).'
                     format: int64
                     maximum: 17179869184.0
                     minimum: 1048576.0
@@ -1431,79 +1467,80 @@ spec:
                     type: integer
                 type: object
                 x-kubernetes-validations:
-                - message: raft.electionTimeoutMilliseconds (400 when not given) must be at least twice raft.heartbeatMilliseconds (150 when not given)
+                - message: raft.electionTimeoutMilliseconds (default 400) must be at least twice raft.heartbeatMilliseconds (default 150)
                   rule: '(has(self.electionTimeoutMilliseconds) ? self.electionTimeoutMilliseconds : 400) >= 2 * (has(self.heartbeatMilliseconds) ? self.heartbeatMilliseconds : 150)'
               replicas:
                 default: 3
-                description: 'Number of nodes: 1, 3, 5 or 7. Nodes join and leave one at a time, while the cluster works.'
+                description: 'Number of nodes: 1, 3, 5 or 7. The operator adds and removes nodes one at a time, without downtime. Default: 3.'
                 format: int32
                 type: integer
                 x-kubernetes-validations:
                 - message: 'replicas must be 1, 3, 5 or 7: an even number tolerates no more failures'
                   rule: self in [1, 3, 5, 7]
               requests:
-                description: The `PublishRequest` objects for this cluster.
+                description: Cleanup of finished `PublishRequest` objects.
                 nullable: true
                 properties:
                   ttlAfterFinished:
                     description: |-
-                      How long a decided request stays, as a whole number of `s`, `m`, `h` or `d`, such as `72h`; for ever when not given.
-                      The audit trail keeps what happened. Objects that Argo CD, Flux or Helm track are never removed.
+                      Time after which the operator deletes a finished request, as a whole number of `s`, `m`, `h` or `d`, such as
+                      `72h`. The audit log keeps its history. Objects that Argo CD, Flux or Helm track are never deleted. Default:
+                      keep all.
                     maxLength: 8
                     nullable: true
                     pattern: ^[1-9][0-9]{0,5}[smhd]$
                     type: string
                 type: object
               resources:
-                description: Resources of each node's container.
+                description: CPU and memory requests and limits of each node's container.
                 nullable: true
                 properties:
                   limits:
                     additionalProperties:
                       pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                       x-kubernetes-int-or-string: true
-                    description: What a node may use, by resource.
+                    description: Resource limits, as in a container.
                     maxProperties: 8
                     type: object
                   requests:
                     additionalProperties:
                       pattern: ^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                       x-kubernetes-int-or-string: true
-                    description: What a node is guaranteed, by resource.
+                    description: Resource requests, as in a container.
                     maxProperties: 8
                     type: object
                 type: object
               restoreFrom:
                 description: |-
-                  Backup of another cluster that this one begins with, instead of `rootAdmins`, `defaults` and `identity`: those are as they
-                  were. Open requests are withdrawn. Cannot be changed once the cluster exists.
+                  Bootstraps this cluster from a backup of another. `rootAdmins`, `defaults` and `identity` come from the backup,
+                  and open requests are withdrawn. Immutable after bootstrap.
                 nullable: true
                 properties:
                   atIndex:
-                    description: Restore everything up to this log index and nothing after it; all of the backup when not given.
+                    description: 'Point-in-time recovery: restore up to and including this log index. Default: the whole backup.'
                     format: int64
                     minimum: 1.0
                     nullable: true
                     type: integer
                   clusterId:
-                    description: Id of the cluster that they are of; needed where there are backups of several.
+                    description: ID of the cluster that was backed up. Required if the source has backups of several clusters.
                     maxLength: 64
                     minLength: 1
                     nullable: true
                     pattern: ^[A-Za-z0-9_-]+$
                     type: string
                   name:
-                    description: Name of the backup; the newest when not given.
+                    description: 'Name of the backup. Default: the latest.'
                     maxLength: 128
                     minLength: 1
                     nullable: true
                     pattern: ^[A-Za-z0-9._:-]+$
                     type: string
                   source:
-                    description: Where the backups are.
+                    description: Bucket or shared volume that holds the backups.
                     properties:
                       claimName:
-                        description: '`PersistentVolumeClaim` (`ReadWriteMany`) that is mounted at the folder of the url.'
+                        description: '`PersistentVolumeClaim` (`ReadWriteMany`) that every node mounts at the directory of a `file:` URL.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -1516,7 +1553,7 @@ spec:
                         nullable: true
                         properties:
                           name:
-                            description: Its name.
+                            description: Name of the Secret, in the same Kubernetes namespace.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -1525,8 +1562,8 @@ spec:
                         type: object
                       url:
                         description: |-
-                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///FOLDER`
-                          with `claimName`.
+                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
+                          `file:///DIRECTORY` with `claimName`.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -1545,8 +1582,8 @@ spec:
                 type: object
               rootAdmins:
                 description: |-
-                  Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64. Once the cluster exists, a change counts in
-                  the name of a present one, and waits for another where somebody is added.
+                  Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64. After bootstrap, only a root
+                  admin can change the list, and an addition needs another root admin's approval.
                 items:
                   maxLength: 320
                   minLength: 1
@@ -1558,37 +1595,39 @@ spec:
                 additionalProperties:
                   type: string
                 description: |-
-                  Annotations of the nodes' `ServiceAccount`, by which clouds give pods their rights: at most 32. Pods that run keep the rights that
-                  they began with.
+                  Annotations of the nodes' `ServiceAccount`, for cloud workload identity: at most 32. Running pods keep the
+                  identity that they started with.
                 maxProperties: 32
                 type: object
               storage:
                 default:
                   size: 10Gi
-                description: The volume of each node. It can grow, where its storage class lets it.
+                description: The persistent volume of each node.
                 properties:
                   size:
                     default: 10Gi
-                    description: Size, such as `10Gi`. Default `10Gi`.
+                    description: 'Volume size. It can grow if the storage class allows volume expansion, and cannot shrink. Default: `10Gi`.'
                     maxLength: 32
                     minLength: 1
                     pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[kMGTPE])?$
                     type: string
                   storageClassName:
-                    description: Storage class; the default one when not given.
+                    description: 'Storage class. Immutable after bootstrap. Default: the default storage class of Kubernetes.'
                     maxLength: 253
                     nullable: true
                     type: string
                 type: object
                 x-kubernetes-validations:
-                - message: 'storage.storageClassName can be replaced and not taken away: write the name of the default class'
+                - message: 'storage.storageClassName cannot be removed: set it to the name of the default storage class'
                   rule: has(self.storageClassName) || !has(oldSelf.storageClassName)
               tls:
-                description: TLS on the port for clients; plain HTTP when not given.
+                description: |-
+                  TLS on the client port; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
+                  Default: plain HTTP.
                 nullable: true
                 properties:
                   hosts:
-                    description: 'More names that clients use, beside those of the Services: at most 32 DNS names.'
+                    description: 'DNS names for the certificate, in addition to the Service names: at most 32.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -1598,28 +1637,28 @@ spec:
                     type: array
                   includeServiceNames:
                     description: |-
-                      Set to false to request only `hosts` from cert-manager: a public issuer such as Let's Encrypt refuses the names of Services.
-                      Default true.
+                      Set to false to request only `hosts` from cert-manager: public issuers such as Let's Encrypt refuse Service
+                      names. Default: true.
                     nullable: true
                     type: boolean
                   issuerRef:
-                    description: Who issues it, as in a `Certificate` of cert-manager.
+                    description: 'For the mode `certManager`: the issuer, as in a cert-manager `Certificate`.'
                     nullable: true
                     properties:
                       group:
-                        description: API group of another kind of issuer; `cert-manager.io` when not given.
+                        description: 'API group of an external issuer. Default: `cert-manager.io`.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         type: string
                       kind:
-                        description: '`Issuer` or `ClusterIssuer`, or a kind of `group`; `Issuer` when not given.'
+                        description: '`Issuer`, `ClusterIssuer`, or the kind of an external issuer. Default: `Issuer`.'
                         maxLength: 63
                         minLength: 1
                         nullable: true
                         type: string
                       name:
-                        description: Its name.
+                        description: Name of the issuer.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -1627,7 +1666,9 @@ spec:
                     - name
                     type: object
                   mode:
-                    description: Where the certificate comes from.
+                    description: |-
+                      Source of the certificate. `managed`: the operator issues it from the cluster's CA and renews it every eight
+                      hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`.
                     enum:
                     - managed
                     - secret
@@ -1635,12 +1676,12 @@ spec:
                     type: string
                   secretRef:
                     description: |-
-                      Secret of type `kubernetes.io/tls`, which you or a tool of yours renews; its `ca.crt`, if there is one, is published for
-                      clients.
+                      For the mode `secret`: a `kubernetes.io/tls` Secret that you renew. The operator publishes its `ca.crt`, if any,
+                      for clients.
                     nullable: true
                     properties:
                       name:
-                        description: Its name.
+                        description: Name of the Secret, in the same Kubernetes namespace.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -1660,20 +1701,22 @@ spec:
                 - message: 'tls.includeServiceNames: false needs the mode certManager and at least one name in tls.hosts'
                   rule: '!has(self.includeServiceNames) || self.includeServiceNames || (self.mode == ''certManager'' && has(self.hosts) && size(self.hosts) > 0)'
               volumes:
-                description: What becomes of the volumes.
+                description: Retention and replacement of the persistent volumes.
                 nullable: true
                 properties:
                   deletionPolicy:
                     default: Retain
-                    description: When the cluster is deleted or loses nodes.
+                    description: |-
+                      What happens to a volume when the cluster is deleted or scaled down. `Retain`: it stays until a new node needs
+                      its name. `Delete`: it is deleted with its pod. Default: `Retain`.
                     enum:
                     - Retain
                     - Delete
                     type: string
                   lostAfterSeconds:
                     description: |-
-                      Seconds after which a volume counts as lost whose only machine is not in this Kubernetes any more; the node then gets an
-                      empty one. 600 when not given.
+                      Seconds to wait after the only Kubernetes node that can mount a volume is removed, before the operator replaces
+                      the volume with an empty one. Default: 600.
                     format: int64
                     maximum: 604800.0
                     minimum: 0.0
@@ -1681,11 +1724,13 @@ spec:
                     type: integer
                 type: object
               webhooks:
-                description: How the nodes send webhooks.
+                description: Networks that webhooks may and may not connect to.
                 nullable: true
                 properties:
                   allow:
-                    description: 'Internal networks that webhooks may connect to, such as `10.96.0.10/32`: at most 32. Public addresses are open without.'
+                    description: |-
+                      Internal CIDRs that webhooks may connect to, such as `10.96.0.10/32`: at most 32. Default: public addresses
+                      only.
                     items:
                       maxLength: 43
                       minLength: 1
@@ -1696,7 +1741,9 @@ spec:
                     - message: 'webhooks.allow: networks such as 10.96.0.0/12 or fd00::/8, with no bit set behind the prefix'
                       rule: self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())
                   ownNetworks:
-                    description: 'Public networks of your own that webhooks must not connect to, such as the IPv6 ranges of pods: at most 32. `allow` overrides it.'
+                    description: |-
+                      Your own public CIDRs that webhooks must not connect to, such as the IPv6 ranges of pods: at most 32. `allow`
+                      overrides it.
                     items:
                       maxLength: 43
                       minLength: 1
@@ -1713,10 +1760,10 @@ spec:
           status:
             default:
               reviews: []
-            description: What the operator sees of a cluster.
+            description: The observed state of a cluster.
             properties:
               clusterId:
-                description: Identity of the cluster in its log; set once, when it is bootstrapped.
+                description: ID of the cluster in its Raft log; set once, at bootstrap.
                 maxLength: 64
                 nullable: true
                 type: string
@@ -1727,9 +1774,9 @@ spec:
                 type: integer
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled`, `Available` (a majority serves), `AdmissionEnforced` (policies and webhook are as
-                  installed; nothing that people write is relayed while they are not), `BackupSucceeded`, `GovernancePending`,
-                  `GovernanceDiffers`, `IdentityRules` (only people can approve).
+                  `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum), `AdmissionEnforced` (the
+                  admission policies and webhook are intact; otherwise the operator forwards no requests or reviews),
+                  `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (only people can approve).
                 items:
                   properties:
                     lastTransitionTime:
@@ -1768,11 +1815,13 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               endpoint:
-                description: Where pods of this Kubernetes read, as a URL.
+                description: URL of the HTTP API for clients inside Kubernetes.
                 nullable: true
                 type: string
               governance:
-                description: Looser `rootAdmins`, `identity` or `delegations` that wait for another admin of `/`; what was in force still is.
+                description: |-
+                  A change that loosens `rootAdmins`, `identity` or `delegations` and awaits another root admin's approval. The
+                  previous settings stay in effect.
                 nullable: true
                 properties:
                   acceptedReviews:
@@ -1782,26 +1831,26 @@ spec:
                     maxProperties: 64
                     type: object
                   approvedBy:
-                    description: Who has agreed so far.
+                    description: Who has approved so far.
                     items:
                       maxLength: 600
                       type: string
                     maxItems: 32
                     type: array
                   digest:
-                    description: What a review binds to.
+                    description: Digest of the change. A review must give it as `reviewedDigest`.
                     maxLength: 71
                     type: string
                   loosens:
-                    description: What it loosens, in a line.
+                    description: One-line summary of what it loosens.
                     maxLength: 1024
                     type: string
                   requestId:
-                    description: The publish request in the cluster that decides about it.
+                    description: ID of the publish request for this change.
                     maxLength: 64
                     type: string
                   requestedBy:
-                    description: Who asked.
+                    description: Who submitted the change.
                     maxLength: 600
                     type: string
                 required:
@@ -1811,7 +1860,7 @@ spec:
                 - requestedBy
                 type: object
               governanceStamp:
-                description: Digest of the governance stamp in force.
+                description: Digest of the stamp (signed attestation) of the governance in effect.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -1820,7 +1869,7 @@ spec:
                 nullable: true
                 type: string
               leader:
-                description: Pod that leads.
+                description: Name of the leader's pod.
                 nullable: true
                 type: string
               members:
@@ -1829,21 +1878,21 @@ spec:
                   description: One member of the Raft cluster.
                   properties:
                     id:
-                      description: Random identity on its volume, decimal.
+                      description: Random node ID stored on its volume, in decimal.
                       type: string
                     matchedIndex:
-                      description: Log index up to which it is known to have what the leader has; looked at once a minute.
+                      description: Highest log index known to be replicated to this member; refreshed once a minute.
                       format: int64
                       nullable: true
                       type: integer
                     name:
-                      description: Its pod.
+                      description: Pod name.
                       type: string
                     role:
                       description: '`Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.'
                       type: string
                     version:
-                      description: Version of the program, where the node answers.
+                      description: Version of `confman-node`, if the node is reachable.
                       nullable: true
                       type: string
                   required:
@@ -1857,39 +1906,39 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: The `metadata.generation` that this status describes.
                 format: int64
                 nullable: true
                 type: integer
               readyReplicas:
-                description: Pods that serve.
+                description: Number of ready pods.
                 format: int32
                 nullable: true
                 type: integer
               refusedReviews:
-                description: Reviews that the cluster refused, with the reason.
+                description: Reviews that the nodes refused, with the reason.
                 items:
-                  description: A review that the cluster refused.
+                  description: A review that the nodes refused.
                   properties:
                     decision:
-                      description: What they decided.
+                      description: The decision that was refused.
                       maxLength: 32
                       type: string
                     message:
-                      description: The rule in words.
+                      description: Human-readable explanation.
                       maxLength: 1024
                       type: string
                     reason:
-                      description: Name of the rule that said no, such as `SelfApproval`.
+                      description: Machine-readable reason, such as `SelfApproval`.
                       maxLength: 64
                       type: string
                     reviewedAt:
-                      description: 'Time of the review''s stamp: tells a review that is given again from the one before.'
+                      description: Time of the review's stamp, which distinguishes a repeated review from the earlier one.
                       maxLength: 32
                       nullable: true
                       type: string
                     reviewer:
-                      description: Who.
+                      description: The reviewer's user name.
                       maxLength: 256
                       type: string
                   required:
@@ -1905,17 +1954,19 @@ spec:
                 x-kubernetes-list-type: map
               reviews:
                 default: []
-                description: 'The inbox: each admin of `/` who agrees to `governance` or not adds one entry, in their own name.'
+                description: Reviews of `governance`. Each root admin approves or rejects it by adding one entry in their own name.
                 items:
                   description: One person's review.
                   properties:
                     comment:
-                      description: 'Why: at most 2048 bytes.'
+                      description: 'Review comment: at most 2048 bytes.'
                       maxLength: 2048
                       nullable: true
                       type: string
                     decision:
-                      description: '`Approve`, `Reject`, `Publish` what is approved where the namespace waits for that, or by the requester `Withdraw`.'
+                      description: |-
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
+                        only).
                       enum:
                       - Approve
                       - Reject
@@ -1923,21 +1974,21 @@ spec:
                       - Withdraw
                       type: string
                     reviewedDigest:
-                      description: '`status.digest` of what was reviewed.'
+                      description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
                       maxLength: 71
                       minLength: 1
                       type: string
                     reviewer:
-                      description: Own user name.
+                      description: The reviewer's own Kubernetes user name.
                       maxLength: 256
                       minLength: 1
                       type: string
                     stamp:
-                      description: Written by admission only.
+                      description: Attestation of the reviewer's identity and of this review. Written by admission only.
                       nullable: true
                       properties:
                         clusterId:
-                          description: The cluster it is for.
+                          description: ID of the cluster that the stamp is valid for.
                           maxLength: 64
                           type: string
                         groups:
@@ -1948,7 +1999,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: The key that signed.
+                          description: ID of the stamp key.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -1956,7 +2007,7 @@ spec:
                           maxLength: 64
                           type: string
                         requester:
-                          description: Its requester.
+                          description: Requester of the reviewed change.
                           maxLength: 256
                           type: string
                         signature:
@@ -1964,11 +2015,11 @@ spec:
                           maxLength: 88
                           type: string
                         time:
-                          description: When.
+                          description: Time of the review.
                           maxLength: 32
                           type: string
                         uid:
-                          description: User id, where there is one.
+                          description: User UID, if any.
                           maxLength: 256
                           nullable: true
                           type: string
@@ -1997,7 +2048,9 @@ spec:
                 - reviewer
                 x-kubernetes-list-type: map
               signedGovernanceStamp:
-                description: Digest of the signed stamp in force, if the annotation holds its MAC. The next stamp names it as its predecessor.
+                description: |-
+                  Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
+                  predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -2014,15 +2067,15 @@ spec:
         x-kubernetes-validations:
         - message: 'metadata.name: a cluster''s Services and pods are named after it, so it must be a DNS label that begins with a letter, of at most 50 characters'
           rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 50
-        - message: spec.adoptClusterId says which cluster this is, and cannot be changed any more
+        - message: spec.adoptClusterId is immutable after bootstrap
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.adoptClusterId) == has(oldSelf.spec.adoptClusterId) && (!has(self.spec.adoptClusterId) || self.spec.adoptClusterId == oldSelf.spec.adoptClusterId)'
-        - message: spec.defaults holds from bootstrap on and cannot be changed any more; change the settings of / instead
+        - message: spec.defaults is immutable after bootstrap; change the settings of / instead
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.defaults) == has(oldSelf.spec.defaults) && (!has(self.spec.defaults) || self.spec.defaults == oldSelf.spec.defaults)'
-        - message: spec.restoreFrom holds for the beginning of a cluster and cannot be changed any more
+        - message: spec.restoreFrom is immutable after bootstrap
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.restoreFrom) == has(oldSelf.spec.restoreFrom) && (!has(self.spec.restoreFrom) || self.spec.restoreFrom == oldSelf.spec.restoreFrom)'
         - message: 'spec.storage.size: volumes cannot shrink'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0'
-        - message: 'spec.storage.storageClassName cannot be changed any more: back the cluster up, and restore it into a new one'
+        - message: 'spec.storage.storageClassName is immutable after bootstrap: back the cluster up, and restore it into a new one'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName)'
     served: true
     storage: true

@@ -35,15 +35,15 @@ spec:
                 description: The cluster to log in to.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfmanCluster`.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                     type: string
                   namespace:
                     description: |-
-                      Its Kubernetes namespace; that of the object when not given. Another one must have delegated the path to the object's:
-                      `spec.delegations` of the cluster.
+                      Kubernetes namespace of the `ConfmanCluster`. A cluster in another namespace must list this one in
+                      `spec.delegations`. Default: this object's namespace.
                     maxLength: 63
                     minLength: 1
                     nullable: true
@@ -63,26 +63,26 @@ spec:
                 properties:
                   groups:
                     default: []
-                    description: The groups that count in the cluster.
+                    description: The user's groups that match the cluster's `identity.groups`.
                     items:
                       maxLength: 256
                       type: string
                     maxItems: 256
                     type: array
                   keyId:
-                    description: The stamp key that made `mac`.
+                    description: ID of the stamp key that computed `mac`.
                     maxLength: 64
                     type: string
                   mac:
-                    description: Shows admission that it wrote these fields itself.
+                    description: MAC by which admission verifies that it wrote these fields.
                     maxLength: 256
                     type: string
                   time:
-                    description: When, RFC 3339.
+                    description: Time of the login, in RFC 3339.
                     maxLength: 40
                     type: string
                   uid:
-                    description: User id, where there is one.
+                    description: User UID, if any.
                     maxLength: 256
                     nullable: true
                     type: string

@@ -49,10 +49,10 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A request to publish a change of one key, or of several at once. Creating it is submitting it; others approve it in its status.
+        description: A request to publish a change of one key, or of several atomically. Creating it submits it; reviewers approve it in its status.
         properties:
           spec:
-            description: A request to publish one change.
+            description: The requested change. Immutable.
             properties:
               binary:
                 description: 'The value as bytes in base64: at most 131072 bytes decoded.'
@@ -60,7 +60,9 @@ spec:
                 nullable: true
                 type: string
               changes:
-                description: 'A change set, in place of `key` and the fields of its change: 1 to 2000 keys that are published together or not at all.'
+                description: |-
+                  A change set: 1 to 2000 keys that are published atomically. Use it instead of `key`, `operation` and the value
+                  fields.
                 items:
                   description: The change of one key in a change set.
                   properties:
@@ -70,11 +72,13 @@ spec:
                       nullable: true
                       type: string
                     draft:
-                      description: 'A draft that was written over HTTP, instead of a value: also the way for values that are too large for an object.'
+                      description: Publishes a draft that was written over HTTP. Use it for values that are too large for a Kubernetes object.
                       nullable: true
                       properties:
                         digest:
-                          description: 'Digest of its value, as the node answered it: `sha256:` and 64 hex digits. A draft that was changed since is another.'
+                          description: |-
+                            Digest of the draft's value, as the node returned it: `sha256:` and 64 hex digits. It no longer matches once the
+                            draft changes.
                           maxLength: 71
                           pattern: ^sha256:[0-9a-f]{64}$
                           type: string
@@ -82,7 +86,9 @@ spec:
                       - digest
                       type: object
                     expectedVersion:
-                      description: The live version that the change was made against, 0 for none; whatever is live at submission when not given.
+                      description: |-
+                        The live version that the change is based on; 0 if the key must not exist. Default: the live version at
+                        submission.
                       format: int64
                       minimum: 0.0
                       nullable: true
@@ -99,14 +105,14 @@ spec:
                       minLength: 1
                       type: string
                     operation:
-                      description: '`Put` (default), `Delete` or `Rollback`.'
+                      description: '`Put`, `Delete` or `Rollback`. Default: `Put`.'
                       enum:
                       - Put
                       - Delete
                       - Rollback
                       type: string
                     secretRef:
-                      description: 'The value as the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`: at most 2048 bytes.'
+                      description: 'The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.'
                       maxLength: 2048
                       nullable: true
                       pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
@@ -117,7 +123,7 @@ spec:
                       nullable: true
                       type: string
                     toVersion:
-                      description: The version to go back to; of operation `Rollback` only.
+                      description: The version to roll back to. Only for `Rollback`.
                       format: int64
                       minimum: 1.0
                       nullable: true
@@ -137,7 +143,7 @@ spec:
                 nullable: true
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfigSet`.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -145,11 +151,13 @@ spec:
                 - name
                 type: object
               draft:
-                description: 'A draft that was written over HTTP, instead of a value: also the way for values that are too large for an object.'
+                description: Publishes a draft that was written over HTTP. Use it for values that are too large for a Kubernetes object.
                 nullable: true
                 properties:
                   digest:
-                    description: 'Digest of its value, as the node answered it: `sha256:` and 64 hex digits. A draft that was changed since is another.'
+                    description: |-
+                      Digest of the draft's value, as the node returned it: `sha256:` and 64 hex digits. It no longer matches once the
+                      draft changes.
                     maxLength: 71
                     pattern: ^sha256:[0-9a-f]{64}$
                     type: string
@@ -157,7 +165,9 @@ spec:
                 - digest
                 type: object
               expectedVersion:
-                description: The live version that the change was made against, 0 for none; whatever is live at submission when not given.
+                description: |-
+                  The live version that the change is based on; 0 if the key must not exist. Default: the live version at
+                  submission.
                 format: int64
                 minimum: 0.0
                 nullable: true
@@ -176,7 +186,7 @@ spec:
                 description: The `ConfigNamespace` in the same Kubernetes namespace.
                 properties:
                   name:
-                    description: Its name.
+                    description: Name of the `ConfigNamespace`.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -185,7 +195,7 @@ spec:
                 - name
                 type: object
               onBehalfOf:
-                description: User names that it was made on behalf of; they may not approve it.
+                description: User names of the people on whose behalf it is submitted. They cannot approve it.
                 items:
                   maxLength: 256
                   minLength: 1
@@ -194,24 +204,24 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               operation:
-                description: 'What to do with it: `Put` a new value, `Delete` it, or `Rollback` to an earlier version.'
+                description: '`Put` a new value, `Delete` the key, or `Rollback` to an earlier version.'
                 enum:
                 - Put
                 - Delete
                 - Rollback
                 type: string
               reason:
-                description: 'Why: at most 2048 bytes.'
+                description: 'Reason for the change: at most 2048 bytes.'
                 maxLength: 2048
                 nullable: true
                 type: string
               requestedBy:
-                description: Who asked, as the API server authenticated them. Written by admission only.
+                description: The requester, as the API server authenticated them. Written by admission only.
                 nullable: true
                 properties:
                   clusterId:
                     default: ''
-                    description: The cluster it is for.
+                    description: ID of the cluster that the stamp is valid for.
                     maxLength: 64
                     type: string
                   groups:
@@ -223,12 +233,12 @@ spec:
                     type: array
                   keyId:
                     default: ''
-                    description: The key that signed.
+                    description: ID of the stamp key.
                     maxLength: 64
                     type: string
                   nonce:
                     default: ''
-                    description: 'Makes it usable once: 32 hex digits.'
+                    description: 'Nonce that prevents replay: 32 hex digits.'
                     maxLength: 32
                     type: string
                   signature:
@@ -243,11 +253,11 @@ spec:
                     type: string
                   time:
                     default: ''
-                    description: When.
+                    description: Time of submission.
                     maxLength: 32
                     type: string
                   uid:
-                    description: User id, where there is one.
+                    description: User UID, if any.
                     maxLength: 256
                     nullable: true
                     type: string
@@ -260,7 +270,7 @@ spec:
                 - username
                 type: object
               secretRef:
-                description: 'The value as the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`: at most 2048 bytes.'
+                description: 'The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.'
                 maxLength: 2048
                 nullable: true
                 pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
@@ -271,7 +281,7 @@ spec:
                 nullable: true
                 type: string
               toVersion:
-                description: The version to go back to; of operation `Rollback` only.
+                description: The version to roll back to. Only for `Rollback`.
                 format: int64
                 minimum: 1.0
                 nullable: true
@@ -295,13 +305,13 @@ spec:
           status:
             default:
               reviews: []
-            description: The inbox of reviewers, and the mirror of what the Raft log says.
+            description: The reviews, and the state of the request in the Raft log.
             properties:
               baseVersions:
                 additionalProperties:
                   format: int64
                   type: integer
-                description: 'Of a change set: the keys that it changes, each with the version that it was made against.'
+                description: 'For a change set: map of each changed key to the version that its change is based on.'
                 maxProperties: 2000
                 nullable: true
                 type: object
@@ -345,19 +355,19 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               countedApprovals:
-                description: Approvals that count.
+                description: Number of valid approvals so far.
                 format: int32
                 nullable: true
                 type: integer
               diff:
                 description: |-
-                  What it changes, for people: lines that begin with `-` (goes), `+` (comes) or a space. Secrets are not shown. At most
-                  16 KiB; the last line says if there is more.
+                  The change as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are masked. Truncated at
+                  16 KiB, which the last line then says.
                 maxLength: 16384
                 nullable: true
                 type: string
               digest:
-                description: 'What an approval binds to: cluster, path, key, operation, value and base version.'
+                description: Digest of the cluster, path, key, operation, value and base version. A review must give it as `reviewedDigest`.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -369,7 +379,7 @@ spec:
                 maxItems: 64
                 type: array
               observedGeneration:
-                description: Generation of the spec that this status is about.
+                description: The `metadata.generation` that this status describes.
                 format: int64
                 nullable: true
                 type: integer
@@ -379,12 +389,12 @@ spec:
                 nullable: true
                 type: integer
               recorded:
-                description: Every step with its place in the Raft log, oldest first.
+                description: The request's history with Raft log positions, oldest first.
                 items:
-                  description: One recorded step.
+                  description: A step in the request's history.
                   properties:
                     actor:
-                      description: In whose name.
+                      description: Who took the step.
                       type: string
                     index:
                       description: Raft index.
@@ -398,7 +408,7 @@ spec:
                       format: int64
                       type: integer
                     time:
-                      description: When.
+                      description: Time of the step.
                       type: string
                   required:
                   - actor
@@ -410,29 +420,29 @@ spec:
                 maxItems: 64
                 type: array
               refusedReviews:
-                description: Reviews that the cluster refused, with the reason.
+                description: Reviews that the nodes refused, with the reason.
                 items:
-                  description: A review that the cluster refused.
+                  description: A review that the nodes refused.
                   properties:
                     decision:
-                      description: What they decided.
+                      description: The decision that was refused.
                       maxLength: 32
                       type: string
                     message:
-                      description: The rule in words.
+                      description: Human-readable explanation.
                       maxLength: 1024
                       type: string
                     reason:
-                      description: Name of the rule that said no, such as `SelfApproval`.
+                      description: Machine-readable reason, such as `SelfApproval`.
                       maxLength: 64
                       type: string
                     reviewedAt:
-                      description: 'Time of the review''s stamp: tells a review that is given again from the one before.'
+                      description: Time of the review's stamp, which distinguishes a repeated review from the earlier one.
                       maxLength: 32
                       nullable: true
                       type: string
                     reviewer:
-                      description: Who.
+                      description: The reviewer's user name.
                       maxLength: 256
                       type: string
                   required:
@@ -447,23 +457,25 @@ spec:
                 - reviewer
                 x-kubernetes-list-type: map
               requiredApprovals:
-                description: Approvals needed.
+                description: Number of approvals required.
                 format: int32
                 nullable: true
                 type: integer
               reviews:
                 default: []
-                description: 'The inbox: each reviewer adds one entry, in their own name.'
+                description: Reviews. Each reviewer adds one entry in their own name.
                 items:
                   description: One person's review.
                   properties:
                     comment:
-                      description: 'Why: at most 2048 bytes.'
+                      description: 'Review comment: at most 2048 bytes.'
                       maxLength: 2048
                       nullable: true
                       type: string
                     decision:
-                      description: '`Approve`, `Reject`, `Publish` what is approved where the namespace waits for that, or by the requester `Withdraw`.'
+                      description: |-
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
+                        only).
                       enum:
                       - Approve
                       - Reject
@@ -471,21 +483,21 @@ spec:
                       - Withdraw
                       type: string
                     reviewedDigest:
-                      description: '`status.digest` of what was reviewed.'
+                      description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
                       maxLength: 71
                       minLength: 1
                       type: string
                     reviewer:
-                      description: Own user name.
+                      description: The reviewer's own Kubernetes user name.
                       maxLength: 256
                       minLength: 1
                       type: string
                     stamp:
-                      description: Written by admission only.
+                      description: Attestation of the reviewer's identity and of this review. Written by admission only.
                       nullable: true
                       properties:
                         clusterId:
-                          description: The cluster it is for.
+                          description: ID of the cluster that the stamp is valid for.
                           maxLength: 64
                           type: string
                         groups:
@@ -496,7 +508,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: The key that signed.
+                          description: ID of the stamp key.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -504,7 +516,7 @@ spec:
                           maxLength: 64
                           type: string
                         requester:
-                          description: Its requester.
+                          description: Requester of the reviewed change.
                           maxLength: 256
                           type: string
                         signature:
@@ -512,11 +524,11 @@ spec:
                           maxLength: 88
                           type: string
                         time:
-                          description: When.
+                          description: Time of the review.
                           maxLength: 32
                           type: string
                         uid:
-                          description: User id, where there is one.
+                          description: User UID, if any.
                           maxLength: 256
                           nullable: true
                           type: string
@@ -545,21 +557,23 @@ spec:
                 - reviewer
                 x-kubernetes-list-type: map
               state:
-                description: '`PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`; none until the cluster has it.'
+                description: |-
+                  `PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`. Unset until the nodes accept
+                  the request.
                 maxLength: 32
                 nullable: true
                 type: string
               violations:
-                description: 'What the schema does not allow, where that is why it goes no further: the first 50.'
+                description: 'The schema violations that block the request: the first 50.'
                 items:
-                  description: Something that the schema does not allow.
+                  description: A schema violation.
                   properties:
                     message:
                       description: What is wrong.
                       maxLength: 1024
                       type: string
                     pointer:
-                      description: Where, as a JSON pointer whose first part is the key; empty where the namespace as a whole is meant.
+                      description: JSON pointer to the invalid value, starting with the key. Empty if the violation concerns the whole namespace.
                       maxLength: 1024
                       type: string
                   required:
@@ -569,7 +583,7 @@ spec:
                 maxItems: 50
                 type: array
               warnings:
-                description: 'What looks like a mistake, such as a `.yaml` key that does not parse. Once it is decided: as last seen before that.'
+                description: Likely mistakes, such as a `.yaml` key that does not parse. A finished request keeps its last warnings.
                 items:
                   description: Something about the change of one key that is probably a mistake.
                   properties:

@@ -12,42 +12,42 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No node hears a leader, or none answers; nothing can be written.
-          description: docs/operations/monitoring.md#confmannoleader says what to do.
+          summary: The cluster has no leader, or all its nodes are down. Writes fail.
+          description: See docs/operations/monitoring.md#confmannoleader for the runbook.
       - alert: ConfmanQuorumAtItsLimit
         expr: confman_raft_quorum_margin < 1 and confman_raft_is_leader == 1 and confman_raft_voters > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: One more failed member stops all writes.
-          description: docs/operations/monitoring.md#confmanquorumatitslimit says what to do.
+          summary: The cluster loses quorum if one more member fails.
+          description: See docs/operations/monitoring.md#confmanquorumatitslimit for the runbook.
       - alert: ConfmanQuorumLost
         expr: min by (cluster, namespace, job) (confman_raft_quorum_acknowledged_age_seconds and confman_raft_voters > 1) > 5
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The leader reaches no majority of the members; nothing can be written.
-          description: docs/operations/monitoring.md#confmanquorumlost says what to do.
+          summary: The leader cannot reach a quorum. Writes fail.
+          description: See docs/operations/monitoring.md#confmanquorumlost for the runbook.
       - alert: ConfmanReplicasDiffer
         expr: increase(confman_raft_disputed_comparisons_total[5m]) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Nodes have come to different states, and too few answer to say which is right. One of them may serve wrong values.
-          description: docs/operations/monitoring.md#confmanreplicasdiffer says what to do.
+          summary: Replicas have diverged, and too few respond to tell which is correct. A node may serve wrong values.
+          description: See docs/operations/monitoring.md#confmanreplicasdiffer for the runbook.
       - alert: ConfmanLeaderChangesOften
         expr: increase(confman_raft_leader_changes_total[15m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: Leadership changed more than three times in 15 minutes.
-          description: docs/operations/monitoring.md#confmanleaderchangesoften says what to do.
+          summary: The leader changed more than three times in 15 minutes.
+          description: See docs/operations/monitoring.md#confmanleaderchangesoften for the runbook.
       - alert: ConfmanCommitsSlowly
         expr: histogram_quantile(0.99, sum by (le, cluster, namespace, job) (rate(confman_raft_commit_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: One write in a hundred takes longer than 500 ms to commit.
-          description: docs/operations/monitoring.md#confmancommitsslowly says what to do.
+          summary: The p99 commit latency is above 500 ms.
+          description: See docs/operations/monitoring.md#confmancommitsslowly for the runbook.
       - alert: ConfmanFails
         expr: >-
           sum by (cluster, namespace, job) (rate(confman_http_requests_total{status="5xx"}[5m]))
@@ -55,34 +55,34 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: More than one request in a hundred fails.
-          description: docs/operations/monitoring.md#confmanfails says what to do.
+          summary: The HTTP 5xx error rate is above 1%.
+          description: See docs/operations/monitoring.md#confmanfails for the runbook.
       - alert: ConfmanFull
         expr: confman_http_requests_in_flight / confman_http_requests_limit > 0.8 or confman_writes_in_flight / confman_writes_limit > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A node works on more than 80 % of the requests or writes that it takes at once.
-          description: docs/operations/monitoring.md#confmanfull says what to do.
+          summary: A node is above 80% of its limit of concurrent requests or writes.
+          description: See docs/operations/monitoring.md#confmanfull for the runbook.
       - alert: ConfmanBehind
         expr: confman_state_age_seconds unless confman_state_age_seconds <= 30
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: What a node has is older than 30 s, or it hears no leader at all.
-          description: docs/operations/monitoring.md#confmanbehind says what to do.
+          summary: A node lags by more than 30 seconds, or has no contact with a leader.
+          description: See docs/operations/monitoring.md#confmanbehind for the runbook.
       - alert: ConfmanStorageFull
         expr: confman_storage_full > 0
         labels: {severity: critical}
         annotations:
-          summary: Writes are refused because the volume of a node is almost full.
-          description: docs/operations/monitoring.md#confmanstoragefull says what to do.
+          summary: Writes are refused because a node's volume is almost full.
+          description: See docs/operations/monitoring.md#confmanstoragefull for the runbook.
       - alert: ConfmanCertificateEnds
         expr: confman_tls_certificate_end_timestamp_seconds{port="peer"} - time() < 8 * 3600
         labels: {severity: critical}
         annotations:
-          summary: The certificate of a node ends within eight hours, and nobody renews it. Is the operator running?
-          description: docs/operations/monitoring.md#confmancertificateends says what to do.
+          summary: A node's peer certificate expires within eight hours and has not been renewed. Check that the operator is running.
+          description: See docs/operations/monitoring.md#confmancertificateends for the runbook.
       - alert: ConfmanClientsCertificateEnds
         # Whoever renews certificates does it with a third of their time left: of three months, of a day.
         expr: >-
@@ -91,32 +91,32 @@ groups:
           < 0.3 * (confman_tls_certificate_end_timestamp_seconds - confman_tls_certificate_start_timestamp_seconds)
         labels: {severity: warning}
         annotations:
-          summary: The certificate that clients of a node see ends soon, and nobody has renewed it. Then they refuse it.
-          description: docs/operations/monitoring.md#confmanclientscertificateends says what to do.
+          summary: The TLS certificate of a node's HTTP API expires soon and has not been renewed. Clients will reject it.
+          description: See docs/operations/monitoring.md#confmanclientscertificateends for the runbook.
       - alert: ConfmanNoBackups
         expr: max by (cluster, namespace, job) (confman_backup_configured) == 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: There are no backups of this cluster, because nothing says where they go. Set spec.backup, or --backup-url on each node.
-          description: docs/operations/monitoring.md#confmannobackups says what to do.
+          summary: The cluster has no backup destination. Set spec.backup, or --backup-url on each node.
+          description: See docs/operations/monitoring.md#confmannobackups for the runbook.
       - alert: ConfmanBackupOld
         expr: >-
           (time() - max by (cluster, namespace, job) (confman_backup_last_timestamp_seconds)) > 2 * 86400
           and max by (cluster, namespace, job) (confman_backup_last_timestamp_seconds) > 0
         labels: {severity: warning}
         annotations:
-          summary: The newest backup is older than two days.
-          description: docs/operations/monitoring.md#confmanbackupold says what to do.
+          summary: The latest backup is more than two days old.
+          description: See docs/operations/monitoring.md#confmanbackupold for the runbook.
       - alert: ConfmanBackupFails
         expr: sum by (cluster, namespace, job) (increase(confman_backup_failures_total[1h])) > 3
         labels: {severity: critical}
         annotations:
-          summary: Backups cannot be taken; the log of the leader says why.
-          description: docs/operations/monitoring.md#confmanbackupfails says what to do.
+          summary: Backups are failing. The leader's log has the error.
+          description: See docs/operations/monitoring.md#confmanbackupfails for the runbook.
       - alert: ConfmanBackupPruningFails
         expr: sum by (cluster, namespace, job) (increase(confman_backup_prune_failures_total[25h])) > 0
         labels: {severity: warning}
         annotations:
           summary: Old backups could not be deleted within the last day, so they accumulate.
-          description: docs/operations/monitoring.md#confmanbackuppruningfails says what to do.
+          description: See docs/operations/monitoring.md#confmanbackuppruningfails for the runbook.

@@ -33,113 +33,116 @@ pub struct Args {
 pub enum Command {
     /// Run a node of a cluster.
     Run(Box<RunArgs>),
-    /// Try Confman: one node on this machine's loopback, without TLS, in a temporary folder.
+    /// Run a single development node on loopback, without TLS, in a temporary directory.
     Dev(DevArgs),
-    /// Make, issue, list and revoke API keys.
+    /// Generate, issue, list and revoke API keys.
     Keys(KeysArgs),
-    /// Work on exports of the audit trail.
+    /// Verify exports of the audit log.
     Audit(AuditArgs),
-    /// List the backups at a place.
+    /// List and verify backups.
     Backups(BackupsArgs),
-    /// Make the volume of a new cluster's first node from a backup.
+    /// Restore a backup into the data directory of a new cluster's first node.
     Restore(RestoreArgs),
-    /// Make the volume of a node, whose cluster has lost its majority for ever, that of a new cluster's first node.
+    /// Recover from permanent quorum loss: start a new cluster from this node's data.
     Recover(RecoverArgs),
-    /// Ask a node on this machine for its health; the exit status is the answer.
+    /// Check the health of a local node. Exits with 0 if it is healthy.
     Healthcheck(HealthcheckArgs),
 }
 
 /// Options of `run`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct RunArgs {
-    /// Folder of this node's volume.
+    /// Data directory of this node.
     #[arg(long, env = "CONFMAN_DATA_DIR")]
     pub data_dir: PathBuf,
-    /// Where clients are served: plain HTTP, or TLS with `--http-tls-dir`. In every address, 0.0.0.0 covers IPv4 and IPv6.
+    /// Listen address of the HTTP API; TLS with `--http-tls-dir`. In every listen address, 0.0.0.0 covers IPv4 and
+    /// IPv6.
     #[arg(long, env = "CONFMAN_HTTP_ADDRESS", default_value = "0.0.0.0:8080")]
     pub http_address: SocketAddr,
-    /// Where the operator is served: TLS with the courier's certificate.
+    /// Listen address for the operator (mutual TLS).
     #[arg(long, env = "CONFMAN_INTERNAL_ADDRESS", default_value = "0.0.0.0:8444")]
     pub internal_address: SocketAddr,
-    /// Where peers are served: TLS with the nodes' certificates.
+    /// Listen address for Raft peers (mutual TLS).
     #[arg(long, env = "CONFMAN_PEER_ADDRESS", default_value = "0.0.0.0:8445")]
     pub peer_address: SocketAddr,
-    /// Where Prometheus is served.
+    /// Listen address for Prometheus metrics.
     #[arg(long, env = "CONFMAN_METRICS_ADDRESS", default_value = "0.0.0.0:9090")]
     pub metrics_address: SocketAddr,
-    /// Where peers reach this node, `host:port`; its certificate must carry the host.
+    /// Address at which peers reach this node, as `host:port`. Its certificate must include the host.
     #[arg(long, env = "CONFMAN_ADVERTISE")]
     pub advertise: String,
-    /// Folder with `ca.crt`, and certificate and key of this node. They are read again when they change.
+    /// Directory with `ca.crt` and this node's certificate and key. Reloaded on change.
     #[arg(long, env = "CONFMAN_TLS_DIR")]
     pub tls_dir: PathBuf,
-    /// Name of this node's files in it, `NAME.crt` and `NAME.key`, where one folder has those of several.
+    /// Base name of this node's `NAME.crt` and `NAME.key`, if several nodes share `--tls-dir`.
     #[arg(long, env = "CONFMAN_TLS_NAME", default_value = "tls")]
     pub tls_name: String,
-    /// Folder with `tls.crt` and `tls.key` of the clients' port; without it that is plain HTTP and nobody can log in with a
-    /// client certificate.
+    /// Directory with `tls.crt` and `tls.key` for the HTTP API. Without it, the node serves plain HTTP and accepts no
+    /// client certificates.
     #[arg(long, env = "CONFMAN_HTTP_TLS_DIR")]
     pub http_tls_dir: Option<PathBuf>,
     /// Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled.
     #[arg(long, env = "CONFMAN_LOGIN_FAILURES", default_value_t = default_login_failures())]
     pub login_failures: u32,
-    /// Networks of the reverse proxies whose `X-Forwarded-For` names the client, e.g. `10.0.8.0/24`; comma-separated.
+    /// Comma-separated CIDRs of the reverse proxies whose `X-Forwarded-For` header is trusted, such as `10.0.8.0/24`.
     #[arg(long, env = "CONFMAN_TRUSTED_PROXIES", value_delimiter = ',')]
     pub trusted_proxies: Vec<Network>,
-    /// Open client connections, besides those that carry a stream or long poll.
+    /// Maximum client connections, not counting those that carry a stream or long poll.
     #[arg(long, env = "CONFMAN_MAX_CONNECTIONS", default_value_t = limits::CONNECTIONS.value, value_parser = count(2))]
     pub max_connections: usize,
-    /// Open connections of one address; by default as many as it leaves free. Trusted proxies and sidecars are exempt.
+    /// Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free.
     #[arg(long, env = "CONFMAN_MAX_CONNECTIONS_PER_ADDRESS", value_parser = count(1))]
     pub max_connections_per_address: Option<usize>,
-    /// Concurrent streams and long polls.
+    /// Maximum concurrent streams and long polls.
     #[arg(long, env = "CONFMAN_MAX_WATCHES", default_value_t = limits::WATCHES.value, value_parser = count(2))]
     pub max_watches: usize,
-    /// Concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`.
+    /// Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`.
     #[arg(long, env = "CONFMAN_MAX_WATCHES_PER_PRINCIPAL", default_value_t = limits::WATCHES_OF_ONE.value, value_parser = count(1))]
     pub max_watches_per_principal: usize,
-    /// Folder with one file an API key, named like it, holding `sha256:<hex>` of its text.
+    /// Directory with one file per API key, named after the key and containing `sha256:HEX` of its text.
     #[arg(long, env = "CONFMAN_API_KEYS_DIR")]
     pub api_keys_dir: PathBuf,
-    /// Folder with `issuer` and `jwks` of the Kubernetes whose service accounts log in with their tokens (audience `confman`), unless
-    /// the cluster's identity names one. It is read again when it changes.
+    /// Directory with the `issuer` and `jwks` files that verify `ServiceAccount` tokens (audience `confman`), unless
+    /// the cluster's identity settings name such an issuer. Reloaded on change.
     #[arg(long, env = "CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR")]
     pub service_account_issuer_dir: Option<PathBuf>,
-    /// Which such issuer is asked, by OIDC discovery, about signing keys that are not in that folder.
+    /// Whether to fetch `ServiceAccount` signing keys that are not in that directory by OIDC discovery.
     #[arg(long, env = "CONFMAN_SERVICE_ACCOUNT_KEY_DISCOVERY", value_enum, default_value_t)]
     pub service_account_key_discovery: KeyDiscovery,
-    /// File with the one-use token; may be absent once the cluster exists.
+    /// File with the single-use bootstrap token. It may be missing after bootstrap.
     #[arg(long, env = "CONFMAN_BOOTSTRAP_TOKEN_FILE")]
     pub bootstrap_token_file: Option<PathBuf>,
-    /// File with the keys that seal secrets, lines of `NAME:BASE64` of 32 bytes; the first seals, all open. The same on
-    /// every node. It is read again when it changes.
+    /// File with the encryption keys for secret values: `NAME:BASE64` lines of 32 bytes. The first encrypts and all
+    /// decrypt. Use the same file on every node. Reloaded on change.
     #[arg(long, env = "CONFMAN_SEALING_KEYS")]
     pub sealing_keys: Option<PathBuf>,
-    /// UID of the `ConfmanCluster`.
+    /// Cluster ID. The operator uses the UID of the `ConfmanCluster`.
     #[arg(long, env = "CONFMAN_CLUSTER_ID", value_parser = ClusterId::parse)]
     pub cluster_id: ClusterId,
-    /// Bytes of log since the last snapshot that trigger the next.
+    /// Log size in bytes since the last snapshot that triggers a new one.
     #[arg(long, env = "CONFMAN_SNAPSHOT_LOG_BYTES", default_value_t = 64 << 20)]
     pub snapshot_log_bytes: u64,
-    /// Most entries that stay in the log behind a snapshot, for members that lag; as many bytes as four snapshots apart at most.
+    /// Maximum log entries retained after a snapshot for lagging followers; capped in size at four times
+    /// `--snapshot-log-bytes`.
     #[arg(long, env = "CONFMAN_KEEP_LOG_ENTRIES", default_value_t = 200_000)]
     pub keep_log_entries: u64,
-    /// Milliseconds between two heartbeats of a leader, 50 to 1000; the same on every node.
+    /// The leader's heartbeat interval in milliseconds: 50 to 1000. Use the same value on every node.
     #[arg(long, env = "CONFMAN_HEARTBEAT_MILLISECONDS", default_value_t = Pace::default().heartbeat,
         value_parser = clap::value_parser!(u64).range(50..=1000))]
     pub heartbeat_milliseconds: u64,
-    /// Shortest election timeout in milliseconds, 100 to 10000 and at least twice the heartbeat; the longest is 7/4 of it. A leader that
-    /// is silent for the sum of both is replaced.
+    /// Minimum election timeout in milliseconds: 100 to 10000, and at least twice the heartbeat interval. The maximum
+    /// is 7/4 of it. Followers replace a leader that is silent for the sum of both.
     #[arg(long, env = "CONFMAN_ELECTION_TIMEOUT_MILLISECONDS", default_value_t = Pace::default().election_timeout,
         value_parser = clap::value_parser!(u64).range(100..=10_000))]
     pub election_timeout_milliseconds: u64,
-    /// Bytes of the volume that stay free, an eighth of a small volume at most; below, writes are refused.
+    /// Free disk space in bytes below which writes are refused; capped at an eighth of the volume.
     #[arg(long, env = "CONFMAN_DISK_RESERVE_BYTES", default_value_t = default_disk_reserve_bytes())]
     pub disk_reserve_bytes: u64,
-    /// Seconds between two comparisons of what the members have come to; one that differs stops.
+    /// Seconds between replica consistency checks. A diverged node exits.
     #[arg(long, env = "CONFMAN_COMPARE_INTERVAL_SECONDS", default_value_t = DEFAULT_COMPARE_INTERVAL.as_secs())]
     pub compare_interval_seconds: u64,
-    /// Seconds that every member must have run a new version before what is new in it is used; so long they can go back.
+    /// Seconds that all members must run a new release before the cluster version is raised. Until then you can
+    /// downgrade.
     #[arg(long, env = "CONFMAN_ROLLBACK_WINDOW_SECONDS", default_value_t = DEFAULT_ROLLBACK_WINDOW.as_secs())]
     pub rollback_window_seconds: u64,
     /// Where backups go, and when.
@@ -156,15 +159,15 @@ pub struct RunArgs {
 /// Options of backups, see `docs/operations/backup-and-recovery.md`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct BackupArgs {
-    /// Where backups go: `file:///FOLDER`, `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX` or
-    /// `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`. Credentials come from `AWS_…`, `GOOGLE_…` or `AZURE_…`, or from workload
-    /// identity. Without it there are none.
+    /// Backup destination: `file:///DIRECTORY`, `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX` or
+    /// `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`. Credentials come from `AWS_*`, `GOOGLE_*` or `AZURE_*`
+    /// variables, or from workload identity. Default: no backups.
     #[arg(long, env = "CONFMAN_BACKUP_URL", value_parser = Destination::parse)]
     pub backup_url: Option<Destination>,
-    /// Seconds between two backups, which the leader takes; 0 takes them on demand only.
+    /// Seconds between the leader's backups; 0 means on demand only.
     #[arg(long, env = "CONFMAN_BACKUP_INTERVAL_SECONDS", default_value_t = 24 * 60 * 60)]
     pub backup_interval_seconds: u64,
-    /// How many backups are kept.
+    /// Number of backups to retain.
     #[arg(long, env = "CONFMAN_BACKUP_KEEP", default_value_t = 7)]
     pub backup_keep: usize,
 }
@@ -172,16 +175,16 @@ pub struct BackupArgs {
 /// Options of webhooks, see `docs/guides/webhooks.md`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct WebhookArgs {
-    /// Folder with the files of webhook secrets; without it no webhook is sent.
+    /// Directory with the webhook secrets. Without it, the node sends no webhooks.
     #[arg(long, env = "CONFMAN_WEBHOOK_SECRETS_DIR")]
     pub webhook_secrets_dir: Option<PathBuf>,
-    /// Internal networks that webhooks may connect to, e.g. `10.96.0.10/32`; with commas between.
+    /// Comma-separated internal CIDRs that webhooks may connect to, such as `10.96.0.10/32`.
     #[arg(long, env = "CONFMAN_WEBHOOK_ALLOW", value_delimiter = ',')]
     pub webhook_allow: Vec<Network>,
-    /// Public networks of the own cluster, which webhooks may not connect to; with commas between.
+    /// Comma-separated public CIDRs of your own that webhooks must not connect to.
     #[arg(long, env = "CONFMAN_WEBHOOK_OWN_NETWORKS", value_delimiter = ',')]
     pub webhook_own_networks: Vec<Network>,
-    /// PEM file with the CAs that vouch for receivers, instead of the system's.
+    /// PEM file with the CAs that verify webhook receivers. Default: the system's CAs.
     #[arg(long, env = "CONFMAN_WEBHOOK_CA_FILE")]
     pub webhook_ca_file: Option<PathBuf>,
     /// Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
@@ -208,10 +211,10 @@ impl WebhookArgs {
 /// Options of `dev`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct DevArgs {
-    /// Keep the data in this folder instead of a temporary one.
+    /// Persistent data directory. Default: a temporary directory.
     #[arg(long, env = "CONFMAN_DATA_DIR")]
     pub data_dir: Option<PathBuf>,
-    /// Port on 127.0.0.1; 0 takes any free one.
+    /// Port on 127.0.0.1; 0 picks a free port.
     #[arg(long, default_value_t = 8080)]
     pub port: u16,
     /// Add sample namespaces, values and a pending request, unless /payments exists.
@@ -228,7 +231,7 @@ pub struct DevArgs {
 /// How the program logs; what it logs is said by `CONFMAN_LOG`.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct LogArgs {
-    /// Form of the log; text for a terminal and JSON otherwise when not given.
+    /// Log format; `CONFMAN_LOG` sets the level. Default: text on a terminal, otherwise JSON.
     #[arg(long, env = "CONFMAN_LOG_FORMAT")]
     pub log_format: Option<LogFormat>,
 }
@@ -236,10 +239,10 @@ pub struct LogArgs {
 /// Options of `backups`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct BackupsArgs {
-    /// Where the backups are: a `file://`, `s3://`, `gs://` or `az://` URL, as for `run`.
+    /// Location of the backups: a `file://`, `s3://`, `gs://` or `az://` URL, as for `run`.
     #[arg(long, env = "CONFMAN_BACKUP_URL", value_parser = Destination::parse)]
     pub backup_url: Destination,
-    /// Restore each of them into this folder, check it, and take it away again. That needs room for the largest.
+    /// Verify each backup by restoring it temporarily into this directory. Needs free space for the largest.
     #[arg(long, value_name = "FOLDER")]
     pub verify_in: Option<PathBuf>,
 }
@@ -247,17 +250,17 @@ pub struct BackupsArgs {
 /// What `restore` and `recover` make.
 #[derive(Clone, Debug, clap::Args)]
 pub struct NewClusterArgs {
-    /// Folder of the volume. No node may run on it.
+    /// Data directory. No node may be running on it.
     #[arg(long, env = "CONFMAN_DATA_DIR")]
     pub data_dir: PathBuf,
-    /// Id of the new cluster: another than that of the old one, so that what is left of that cannot mix with it.
+    /// ID of the new cluster. It must differ from the old one, so that surviving old nodes cannot join.
     #[arg(long, env = "CONFMAN_CLUSTER_ID", value_parser = ClusterId::parse)]
     pub cluster_id: ClusterId,
-    /// Where peers reach the first node, `host:port`.
+    /// Address at which peers reach the first node, as `host:port`.
     #[arg(long, env = "CONFMAN_ADVERTISE")]
     pub advertise: String,
-    /// File with a JSON list of public keys that sign stamps where the new cluster is: it believes them besides those that the old one
-    /// knew. Without it a cluster that is made on another Kubernetes refuses what is declared there.
+    /// File with a JSON list of public stamp keys to trust in addition to the old cluster's. Required in another
+    /// Kubernetes cluster, whose objects the nodes otherwise reject.
     #[arg(long, env = "CONFMAN_STAMP_KEYS")]
     pub stamp_keys: Option<PathBuf>,
     /// How it logs.
@@ -268,23 +271,23 @@ pub struct NewClusterArgs {
 /// Options of `restore`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct RestoreArgs {
-    /// Where the backups are: a `file://`, `s3://`, `gs://` or `az://` URL, as for `run`.
+    /// Location of the backups: a `file://`, `s3://`, `gs://` or `az://` URL, as for `run`.
     #[arg(long, env = "CONFMAN_BACKUP_URL", value_parser = Destination::parse)]
     pub backup_url: Destination,
-    /// Name of the backup; the newest if not given.
+    /// Name of the backup. Default: the latest.
     #[arg(long)]
     pub backup: Option<String>,
-    /// Cluster whose backup it is, where there are several.
+    /// ID of the cluster that was backed up, if the location has backups of several.
     #[arg(long, value_parser = ClusterId::parse)]
     pub from_cluster_id: Option<ClusterId>,
-    /// Restore everything up to this log index, and nothing after it; all of the backup if not given.
+    /// Point-in-time recovery: restore up to and including this log index. Default: the whole backup.
     #[arg(long)]
     pub at_index: Option<u64>,
-    /// For an init container that every node has: restore only where peers reach the node at this address, into an empty
-    /// volume, and while the one-use token is there; otherwise do nothing.
+    /// For an init container in every pod: restore only if `--advertise` equals this address, the data directory is
+    /// empty and the bootstrap token exists.
     #[arg(long, value_name = "HOST:PORT", requires = "bootstrap_token_file")]
     pub once_at: Option<String>,
-    /// File with the one-use token of the new cluster.
+    /// File with the new cluster's single-use bootstrap token.
     #[arg(long, env = "CONFMAN_BOOTSTRAP_TOKEN_FILE")]
     pub bootstrap_token_file: Option<PathBuf>,
     /// What is made.
@@ -295,14 +298,14 @@ pub struct RestoreArgs {
 /// Options of `recover`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct RecoverArgs {
-    /// Id of the cluster that is lost, as a proof that this is the right volume.
+    /// ID of the cluster that lost quorum, to confirm that this is the right data directory.
     #[arg(long, value_parser = ClusterId::parse)]
     pub lost_cluster_id: ClusterId,
-    /// Say how far the log of the volume goes, and change nothing.
+    /// Print the last log position and change nothing.
     #[arg(long)]
     pub inspect: bool,
-    /// For an init container that every node has: recover once, where peers reach the node at this address. Elsewhere move away
-    /// what the volume has of the lost cluster, so that the node begins anew.
+    /// For an init container in every pod: recover once, if `--advertise` equals this address. Other nodes move the old
+    /// cluster's data aside and start empty.
     #[arg(long, value_name = "HOST:PORT")]
     pub once_at: Option<String>,
     /// What is made.
@@ -321,21 +324,21 @@ pub struct KeysArgs {
 /// What `keys` can do.
 #[derive(Clone, Debug, Subcommand)]
 pub enum KeysCommand {
-    /// Print a new key, and what its file must hold.
+    /// Generate a key and print it with its hash for `--api-keys-dir`.
     Generate {
-        /// Environment in the key, e.g. `prod`.
+        /// Environment label in the key's text.
         #[arg(long, default_value = "prod", value_parser = parse_environment)]
         environment: String,
     },
-    /// Read a key from standard input and print what its file must hold.
+    /// Read a key from standard input and print its hash for `--api-keys-dir`.
     Hash,
-    /// Have the cluster issue a key, and print it; it is shown nowhere else.
+    /// Issue a key through a running cluster. The key is printed only once.
     Issue(IssueArgs),
-    /// List the keys of the cluster that may be revoked with the key in use.
+    /// List the keys that the caller can revoke.
     List(ServerArgs),
-    /// End a key of the cluster at once.
+    /// Revoke a key immediately.
     Revoke {
-        /// Its name.
+        /// Name of the key.
         name: String,
         /// Which cluster.
         #[command(flatten)]
@@ -346,7 +349,7 @@ pub enum KeysCommand {
 /// How a cluster is reached by `keys`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ServerArgs {
-    /// Address of a node, or several with commas between.
+    /// Comma-separated URLs of nodes.
     #[arg(
         long,
         env = "CONFMAN_SERVER",
@@ -354,10 +357,10 @@ pub struct ServerArgs {
         default_value = "http://127.0.0.1:8080"
     )]
     pub server: Vec<String>,
-    /// File with the API key to act with.
+    /// File with the API key to authenticate with.
     #[arg(long, env = "CONFMAN_API_KEY_FILE")]
     pub api_key_file: PathBuf,
-    /// PEM file with the CAs of an https address.
+    /// PEM file with the CAs that verify an https server.
     #[arg(long, env = "CONFMAN_CA_FILE")]
     pub ca_file: Option<PathBuf>,
 }
@@ -365,18 +368,18 @@ pub struct ServerArgs {
 /// Options of `keys issue`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct IssueArgs {
-    /// Name of the new key, never used before.
+    /// Name of the new key. Names cannot be reused.
     pub name: String,
-    /// Environment in the key, e.g. `prod`.
+    /// Environment label in the key's text.
     #[arg(long, default_value = "prod", value_parser = parse_environment)]
     pub environment: String,
-    /// Only for this config namespace and those below it.
+    /// Limit the key to this config namespace and its descendants.
     #[arg(long, value_parser = NamespacePath::parse)]
     pub namespace: Option<NamespacePath>,
-    /// Only for reading.
+    /// Limit the key to reads.
     #[arg(long)]
     pub read_only: bool,
-    /// When it ends, e.g. `2027-01-01T00:00:00Z`.
+    /// Expiry time, such as `2027-01-01T00:00:00Z`.
     #[arg(long, value_parser = parse_time)]
     pub expires_at: Option<Timestamp>,
     /// Which cluster.
@@ -420,12 +423,12 @@ pub struct AuditArgs {
 /// What `audit` can do.
 #[derive(Clone, Debug, Subcommand)]
 pub enum AuditCommand {
-    /// Verify an export: status 1 and the line at fault if an event was altered, dropped, inserted or moved, or the end
-    /// is missing.
+    /// Verify the hash chain of an export. Exits with 1 and names the line if an event was altered, dropped, inserted
+    /// or moved, or the export is truncated.
     Verify {
         /// The export (JSON lines), or `-` for standard input.
         file: PathBuf,
-        /// `COUNT:sha256:HEX` of an earlier export, kept elsewhere: event COUNT must still have this hash.
+        /// Trusted `COUNT:sha256:HEX` from an earlier export: event COUNT must still have this hash.
         #[arg(long, value_parser = Anchor::parse)]
         head: Option<Anchor>,
     },
@@ -437,7 +440,7 @@ pub struct HealthcheckArgs {
     /// Address of the node's HTTP port.
     #[arg(long, default_value = "127.0.0.1:8080")]
     pub address: SocketAddr,
-    /// Ask whether the node is ready, not only alive.
+    /// Check readiness instead of liveness.
     #[arg(long)]
     pub ready: bool,
 }

@@ -26,9 +26,9 @@ const CORRELATION_ID: &str = "correlation_id";
 /// Form of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum LogFormat {
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
-    /// Lines for people.
+    /// Human-readable lines.
     Text,
 }
 

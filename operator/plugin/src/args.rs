@@ -8,13 +8,13 @@ use crate::connection::Options;
 use crate::suggested;
 
 const EXIT_CODES: &str = "\
-Exit codes: 0 done, 1 something does not work, 2 wrong usage, 3 refused, 4 not found, 5 not finished in time, 6 alarm: \
-something is not what it says it is, 7 there are differences (with --exit-code).
+Exit codes: 0 success, 1 failure, 2 usage error, 3 denied or rejected, 4 not found, 5 timeout, 6 integrity failure, \
+7 differences found (with --exit-code).
 
 A KEY is NAMESPACE/KEY, where NAMESPACE is the name of a ConfigNamespace (payments/rate-limit), or a whole path \
 (/teams/payments/rate-limit).";
 
-/// Ask for changes of configuration, review those of others, and see what is published.
+/// Submit, review and read configuration in Confman.
 #[derive(Debug, Parser)]
 #[command(name = "kubectl-confman", bin_name = "kubectl confman", version, about, after_help = EXIT_CODES)]
 #[command(mut_args = candidates::for_option)]

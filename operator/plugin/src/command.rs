@@ -39,9 +39,9 @@ use crate::verdict::Decision;
 /// The commands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// How the cluster does, which namespaces there are, and what waits to be approved.
+    /// Show cluster health, namespaces and open requests.
     Status,
-    /// Show a value, or everything that a namespace sees.
+    /// Show a value, or a namespace's effective view.
     Get(get::Get),
     /// Show namespaces and keys as a tree.
     Tree(tree::Tree),
@@ -51,7 +51,7 @@ pub(crate) enum Command {
     Compare(compare::Compare),
     /// Print the manifest of a publish request, or with --from-file of a `ConfigSet`, for Git.
     Render(render::Render),
-    /// Ask for a change of a key.
+    /// Submit a change of one key for review.
     Submit(submit::Submit),
     /// Submit the keys of a file, a directory or a `ConfigMap` as one request.
     Import(import::Import),
@@ -63,35 +63,35 @@ pub(crate) enum Command {
     Promote(promote::Promote),
     /// Submit the spec of a `ConfigSet` again, after it was rejected or has drifted.
     Resubmit(resubmit::Resubmit),
-    /// List the requests that wait for you, or show one.
+    /// List the requests that await your review, or show one.
     Review(review::Review),
-    /// Approve a request of somebody else.
+    /// Approve another person's request.
     Approve(Consent),
-    /// Say no to a request of somebody else.
+    /// Reject another person's request.
     Reject(Consent),
-    /// Put an approved request live, where the namespace leaves that to a publisher.
+    /// Publish an approved request, in a namespace with manual publishing.
     Publish(Consent),
-    /// Take your own request back.
+    /// Withdraw your own request.
     Withdraw(withdraw::Withdraw),
     /// List the versions of a key.
     History(history::History),
-    /// Ask for an earlier version of a key.
+    /// Submit a rollback of a key to an earlier version.
     Rollback(rollback::Rollback),
     /// Submit the inverse of a published request, as one change set.
     Revert(restore::Revert),
     /// Submit the change set that returns a namespace to an earlier time.
     Restore(restore::Restore),
-    /// Show who did what, or verify that the trail is whole.
+    /// Show the audit log, or verify its hash chain.
     Audit(audit::Audit),
-    /// Say why a request is not published, and who can do what about it.
+    /// Explain why a request is not published, and who can unblock it.
     Explain(explain::Explain),
-    /// Show changes as they happen.
+    /// Stream changes as they happen.
     Watch(watch::Watch),
     /// Open the web console, as the user of your kubeconfig.
     Ui(ui::Ui),
     /// Show your subject, whether you count as a person, and your roles.
     Whoami,
-    /// Check the installation, your RBAC, admission and identity settings, and say how to fix them.
+    /// Check the installation, your RBAC, admission and identity settings, and suggest fixes.
     Doctor,
 }
 

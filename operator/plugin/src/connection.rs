@@ -21,22 +21,22 @@ use crate::suggested::KUBECTL_CONFMAN;
 /// Options that every command has.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct Options {
-    /// How the answer is printed.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t, global = true)]
     pub(crate) output: Format,
-    /// Kubernetes namespace; that of the context when not given.
+    /// Kubernetes namespace. Default: that of the context.
     #[arg(short, long, global = true, help_heading = "Kubernetes")]
     pub(crate) namespace: Option<String>,
-    /// Context of the kubeconfig; the current one when not given.
+    /// Kubeconfig context. Default: the current context.
     #[arg(long, global = true, help_heading = "Kubernetes")]
     pub(crate) context: Option<String>,
-    /// The kubeconfig; found as kubectl finds it when not given.
+    /// Path of the kubeconfig. Default: as in kubectl.
     #[arg(long, global = true, value_name = "FILE", help_heading = "Kubernetes")]
     pub(crate) kubeconfig: Option<PathBuf>,
-    /// Act as another user, where you may.
+    /// User to impersonate.
     #[arg(long = "as", global = true, value_name = "USER", help_heading = "Kubernetes")]
     pub(crate) impersonate: Option<String>,
-    /// A group of that user; may be given again.
+    /// Group to impersonate; can be repeated.
     #[arg(
         long = "as-group",
         global = true,
@@ -45,10 +45,10 @@ pub(crate) struct Options {
         help_heading = "Kubernetes"
     )]
     pub(crate) impersonate_groups: Vec<String>,
-    /// The `ConfmanCluster`; that of the config namespace, or the only one, when not given.
+    /// The `ConfmanCluster`. Default: that of the config namespace, or the only one.
     #[arg(long, global = true, value_name = "[NAMESPACE/]NAME", help_heading = "Nodes")]
     pub(crate) confman: Option<String>,
-    /// Where nodes answer; without it, a port is forwarded to one of them.
+    /// URL of the nodes. Default: port-forward to a pod.
     #[arg(
         long,
         global = true,
@@ -57,7 +57,7 @@ pub(crate) struct Options {
         help_heading = "Nodes"
     )]
     pub(crate) url: Vec<String>,
-    /// CA certificates for an https URL, PEM.
+    /// PEM file with the CAs that verify an https --url.
     #[arg(
         long,
         global = true,

@@ -9,13 +9,13 @@ use crate::failure::{Failure, Kind};
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
 #[group(id = "said", multiple = false)]
 pub(crate) struct Said {
-    /// The value is text, whatever it looks like.
+    /// Treat the value as a string.
     #[arg(long)]
     text: bool,
-    /// The value is JSON.
+    /// Parse the value as JSON.
     #[arg(long)]
     json: bool,
-    /// The value is the address of a secret that is kept elsewhere, such as `vault://payments/stripe#key`.
+    /// Treat the value as a reference to an external secret, such as `vault://payments/stripe#key`.
     #[arg(long)]
     secret_ref: bool,
 }

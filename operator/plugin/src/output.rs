@@ -10,14 +10,14 @@ use crate::failure::{Failure, Kind};
 /// How the answer is printed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
-    /// For people.
+    /// Human-readable.
     #[default]
     Table,
-    /// For people who want to know more.
+    /// Human-readable, with more detail.
     Wide,
-    /// As data.
+    /// JSON.
     Json,
-    /// As data.
+    /// YAML.
     Yaml,
     /// For a comment on a pull request; `diff -f` only.
     Markdown,

@@ -29,7 +29,7 @@ pub(crate) struct Change {
     /// The new value: JSON if it can be read as JSON, otherwise text.
     #[arg(allow_negative_numbers = true, required_unless_present_any = ["file", "delete"])]
     value: Option<String>,
-    /// Read the value from a file, - for standard input. What is no text is binary.
+    /// Read the value from a file; - for standard input. A file that is not text becomes a binary value.
     #[arg(short, long, conflicts_with = "value")]
     file: Option<PathBuf>,
     #[command(flatten)]
@@ -44,13 +44,13 @@ pub(crate) struct Change {
 /// What is said about a change.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct About {
-    /// Why: reviewers read it, and so does the audit trail.
+    /// Reason for the change, shown to reviewers and recorded in the audit log.
     #[arg(short, long)]
     pub(crate) reason: Option<String>,
-    /// Refuse it if another version than this is live; 0 for none.
+    /// Fail unless this version is live; 0 if the key must not exist.
     #[arg(long, value_name = "VERSION")]
     pub(crate) expected_version: Option<u64>,
-    /// Somebody whose change it is, too: they cannot approve it. May be given again.
+    /// A co-author of the change, who cannot approve it; can be repeated.
     #[arg(long, value_name = "USER")]
     pub(crate) on_behalf_of: Vec<String>,
 }

@@ -20,7 +20,7 @@ use crate::text::plain;
 /// How long to wait.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct Patience {
-    /// Longest wait for the cluster, such as 30s or 5m.
+    /// Maximum time to wait for the cluster, such as 30s or 5m.
     #[arg(long, default_value = "30s", value_parser = parse_duration)]
     pub(crate) timeout: Duration,
 }

@@ -6,25 +6,26 @@ use std::path::PathBuf;
 /// Options of `admission`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct AdmissionArgs {
-    /// Kubernetes namespace of the service: its Secrets, and the ConfigMap of stamp keys.
+    /// Kubernetes namespace of the webhook, which holds its Secrets and the ConfigMap of stamp keys.
     #[arg(long, env = "CONFMAN_NAMESPACE", default_value = "confman-system")]
     pub namespace: String,
-    /// Name of the Service that the API server calls; the certificate carries it.
+    /// Name of the webhook's Service, for its serving certificate.
     #[arg(long, env = "CONFMAN_SERVICE", default_value = "confman-admission")]
     pub service: String,
     /// Further host names for the certificate, where the API server calls by URL.
     #[arg(long, env = "CONFMAN_WEBHOOK_HOSTS", value_delimiter = ',', hide = true)]
     pub further_hosts: Vec<String>,
-    /// Name of the MutatingWebhookConfiguration that gets the CA.
+    /// Name of the MutatingWebhookConfiguration to inject the CA bundle into.
     #[arg(long, env = "CONFMAN_WEBHOOK_CONFIGURATION", default_value = "confman-admission")]
     pub webhook_configuration: String,
-    /// CA of the API server's client certificate, PEM. If set, reviews without such a certificate are refused.
+    /// PEM file with the CA of the API server's client certificate. If set, admission reviews without such a
+    /// certificate are rejected.
     #[arg(long, env = "CONFMAN_CLIENT_CA_FILE")]
     pub client_ca_file: Option<PathBuf>,
-    /// Where the API server and the operator call.
+    /// Listen address for the API server and the operator.
     #[arg(long, env = "CONFMAN_WEBHOOK_ADDRESS", default_value = "0.0.0.0:8443")]
     pub webhook_address: SocketAddr,
-    /// Where health and metrics are served.
+    /// Listen address for health probes and metrics.
     #[arg(long, env = "CONFMAN_OBSERVE_ADDRESS", default_value = "0.0.0.0:8081")]
     pub observe_address: SocketAddr,
     /// Sign even if policies or webhook are missing or altered; for tests.

@@ -26,9 +26,9 @@ pub struct Args {
 pub enum Command {
     /// Run the controllers.
     Run(RunArgs),
-    /// Run the admission service, which stamps who asked for what.
+    /// Run the admission webhook, which attests who submitted or reviewed each change.
     Admission(AdmissionArgs),
-    /// Ask Kubernetes whether operator, admission and policies do their work.
+    /// Check that the operator, the admission webhook and the admission policies work.
     Check(CheckArgs),
     /// Print the CustomResourceDefinitions.
     Crds,
@@ -40,7 +40,7 @@ pub struct CheckArgs {
     /// Kubernetes namespace in which Confman is installed.
     #[arg(long, env = "CONFMAN_NAMESPACE", default_value = "confman-system")]
     pub namespace: String,
-    /// Also check that a network policy keeps this pod from reaching admission at this `HOST:PORT`.
+    /// Also check that a network policy blocks this pod from reaching the admission webhook at this address.
     #[arg(long, env = "CONFMAN_EXPECT_BLOCKED", value_name = "HOST:PORT")]
     pub expect_blocked: Option<String>,
 }

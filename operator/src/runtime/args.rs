@@ -8,16 +8,16 @@ pub const DEFAULT_NODE_IMAGE: &str = concat!("localhost/confman-node:", env!("CA
 /// Options of `run`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct RunArgs {
-    /// Kubernetes namespace of the operator: its Lease, and the ConfigMap of stamp keys.
+    /// Kubernetes namespace of the operator, which holds its leader election Lease and the ConfigMap of stamp keys.
     #[arg(long, env = "CONFMAN_NAMESPACE", default_value = "confman-system")]
     pub namespace: String,
-    /// Look after this Kubernetes namespace only; after all when not given.
+    /// Reconcile objects in this Kubernetes namespace only. Default: all namespaces.
     #[arg(long, env = "CONFMAN_WATCH_NAMESPACE")]
     pub watch_namespace: Option<String>,
-    /// Name of this replica, unique among them.
+    /// Unique name of this replica for leader election. Default: `POD_NAME`, else a random UUID.
     #[arg(long, env = "CONFMAN_IDENTITY", default_value_t = identity())]
     pub identity: String,
-    /// Where health and metrics are served.
+    /// Listen address for health probes and metrics.
     #[arg(long, env = "CONFMAN_OBSERVE_ADDRESS", default_value = "0.0.0.0:8081")]
     pub observe_address: SocketAddr,
     /// Relay also where policies and webhook are missing, to try what the nodes refuse by themselves.

@@ -306,14 +306,14 @@ async fn what_cannot_be_changed_any_more_is_refused_with_what_to_do() {
             json!({"storage": {"storageClassName": null}}),
             "storage.storageClassName",
         ),
-        (json!({"restoreFrom": null}), "spec.restoreFrom holds for the beginning"),
+        (json!({"restoreFrom": null}), "spec.restoreFrom is immutable"),
         (
             json!({"defaults": {"workflow": {"minApprovers": 2}}}),
-            "spec.defaults holds from bootstrap on",
+            "spec.defaults is immutable",
         ),
         (
             json!({"raft": {"heartbeatMilliseconds": 300}}),
-            "raft.electionTimeoutMilliseconds (400 when not given)",
+            "raft.electionTimeoutMilliseconds (default 400)",
         ),
         (
             json!({"placement": {"affinity": {"podAntiAffinity": {

@@ -18,13 +18,13 @@ use crate::text::excerpt;
 /// Of what.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Audit {
-    /// A key, or a namespace with everything below it; the only one here when not given.
+    /// A key, or a namespace with its descendants. Default: the only `ConfigNamespace`.
     #[arg(value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
     place: Option<String>,
-    /// Most events, the newest first.
+    /// Maximum number of events, newest first.
     #[arg(short, long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=1000))]
     limit: u16,
-    /// Read the whole trail and compute every hash anew: nothing was altered, dropped or moved.
+    /// Verify the hash chain of the whole audit log: no event was altered, dropped or moved.
     #[arg(long, conflicts_with = "limit")]
     verify: bool,
 }

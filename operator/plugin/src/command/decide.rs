@@ -28,14 +28,14 @@ use crate::{candidates, chosen, warnings};
 /// Which request, and how sure the caller is.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Consent {
-    /// Name of the publish request; the only one that waits for you when not given. Looser governance is decided about as
-    /// namespace/NAME or cluster/NAME.
+    /// Name of the publish request, or namespace/NAME or cluster/NAME for a governance change. Default: the only one
+    /// that awaits you.
     #[arg(add = ArgValueCandidates::new(candidates::decidable))]
     name: Option<String>,
-    /// Do not ask. Needs the digest of what you have read, which `kubectl confman review NAME` shows.
+    /// Do not prompt. Requires --digest, which `kubectl confman review NAME` shows.
     #[arg(short, long, requires = "digest")]
     yes: bool,
-    /// Refuse everything but the content with this digest.
+    /// Fail unless the request has this digest.
     #[arg(long)]
     digest: Option<String>,
     #[command(flatten)]
@@ -71,7 +71,7 @@ impl Consent {
 /// What is said beside a decision, and how long to wait for the cluster.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Remark {
-    /// Why: the others read it, and so does the audit trail.
+    /// Review comment, also recorded in the audit log.
     #[arg(short = 'm', long)]
     pub(super) comment: Option<String>,
     #[command(flatten)]

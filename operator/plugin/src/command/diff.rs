@@ -24,17 +24,17 @@ pub(crate) struct Diff {
     /// Name of a publish request, or a key.
     #[arg(value_name = "REQUEST|KEY", add = ArgValueCandidates::new(candidates::requests), required_unless_present = "filename")]
     what: Option<String>,
-    /// Check the `ConfigSet`s and `PublishRequest`s in a file or folder against the live values; - for standard input. Exits with 3
-    /// if one would be refused.
+    /// Check the `ConfigSet`s and `PublishRequest`s in a file or directory against the live values; - for standard
+    /// input. Exits with 3 if one would be rejected.
     #[arg(short, long, value_name = "FILE|DIR", conflicts_with_all = ["what", "from", "to"])]
     filename: Vec<PathBuf>,
     /// Exit with 7 if the manifests change something.
     #[arg(long, requires = "filename")]
     exit_code: bool,
-    /// The earlier version of the key, 0 for no value; the one before the later when not given.
+    /// The earlier version of the key; 0 for no value. Default: the one before --to.
     #[arg(long, value_name = "VERSION")]
     from: Option<u64>,
-    /// The later version of the key; the live one when not given.
+    /// The later version of the key. Default: the live version.
     #[arg(long, value_name = "VERSION")]
     to: Option<u64>,
 }

@@ -19,7 +19,7 @@ use crate::{candidates, chosen};
 /// Which request.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Explain {
-    /// Name of the publish request; the only open one when not given.
+    /// Name of the publish request. Default: the only open one.
     #[arg(add = ArgValueCandidates::new(candidates::requests))]
     name: Option<String>,
 }

@@ -24,7 +24,7 @@ use crate::text::{excerpt, plain};
 /// What is read.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Get {
-    /// A key, or a namespace for everything that it sees; the only one here when not given.
+    /// A key, or a namespace for its effective view. Default: the only `ConfigNamespace`.
     #[arg(value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
     pub(super) place: Option<String>,
 }

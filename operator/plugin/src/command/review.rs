@@ -19,10 +19,10 @@ use crate::suggested::KUBECTL_CONFMAN;
 /// Which requests.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Review {
-    /// Show this one; looser governance as namespace/NAME or cluster/NAME.
+    /// The request to show, or namespace/NAME or cluster/NAME for a governance change.
     #[arg(add = ArgValueCandidates::new(candidates::decidable))]
     pub(super) name: Option<String>,
-    /// List every open request, also those that wait for others.
+    /// List all open requests, including those that await others.
     #[arg(short, long, conflicts_with = "name")]
     pub(super) all: bool,
 }

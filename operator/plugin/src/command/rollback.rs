@@ -16,7 +16,7 @@ pub(crate) struct Rollback {
     /// The key.
     #[arg(add = ArgValueCandidates::new(candidates::keys))]
     key: String,
-    /// The version to go back to; `kubectl confman history KEY` lists them.
+    /// The version to roll back to; `kubectl confman history KEY` lists them.
     #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u32).range(1..))]
     to_version: u32,
     #[command(flatten)]

@@ -26,8 +26,8 @@ const MOST_ALIKE: u32 = 100;
 pub(crate) struct Submit {
     #[command(flatten)]
     pub(super) change: Change,
-    /// Write the value to the nodes as a draft, and ask for that: no object of Kubernetes holds it then. For secrets, and for more than
-    /// 128 KiB
+    /// Upload the value to the nodes as a draft, so that no Kubernetes object contains it. For secrets and values over
+    /// 128 KiB.
     #[arg(long, conflicts_with = "delete")]
     pub(super) draft: bool,
     #[command(flatten)]
@@ -37,7 +37,7 @@ pub(crate) struct Submit {
 /// The options of a command that works out a change set.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct How {
-    /// Why: reviewers read it, and so does the audit log.
+    /// Reason for the change, shown to reviewers and recorded in the audit log.
     #[arg(short, long)]
     pub(crate) reason: Option<String>,
     #[command(flatten)]
@@ -47,10 +47,10 @@ pub(crate) struct How {
 /// Whether to wait for the others.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct Wait {
-    /// Wait until it is published. It fails if somebody rejects it.
+    /// Wait until the request is published. Fails if it is rejected.
     #[arg(short, long)]
     pub(super) wait: bool,
-    /// Longest wait, such as 30m; for ever when not given.
+    /// Maximum time to wait, such as 30m. Default: no limit.
     #[arg(long, requires = "wait", value_parser = parse_duration)]
     pub(super) timeout: Option<Duration>,
 }

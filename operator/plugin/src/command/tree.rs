@@ -18,7 +18,7 @@ use crate::table::{QUIET, STRONG};
 /// Where to begin.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Tree {
-    /// The topmost namespace; the only one here when not given.
+    /// The namespace to start from. Default: the only `ConfigNamespace`.
     #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
     top: Option<String>,
 }

@@ -17,10 +17,10 @@ use crate::text::{excerpt, plain};
 /// Of what.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Watch {
-    /// A namespace with everything below it; the only one here when not given.
+    /// The namespace to watch, with its descendants. Default: the only `ConfigNamespace`.
     #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
     top: Option<String>,
-    /// Only values that go live, without requests and governance.
+    /// Show only published values, without requests and governance changes.
     #[arg(long)]
     values: bool,
 }

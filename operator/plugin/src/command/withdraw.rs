@@ -17,7 +17,7 @@ use crate::{candidates, chosen};
 /// Which request.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Withdraw {
-    /// Name of the publish request; your only open one when not given.
+    /// Name of the publish request. Default: your only open one.
     #[arg(add = ArgValueCandidates::new(candidates::requests))]
     name: Option<String>,
     #[command(flatten)]
