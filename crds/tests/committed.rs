@@ -1,21 +1,139 @@
-//! The committed YAML is the one that the types make.
+//! The committed YAML and the CRD reference are those that the types make.
 
-use std::path::PathBuf;
+use std::fmt::Write as _;
+use std::path::Path;
+
+use serde_json::Value;
+
+const INTRODUCTION: &str = "\
+# Custom resources
+
+Generated from `crds/src` by `make generate`. All kinds are namespaced, in `confman.io/v1alpha1`. `kubectl explain` shows the
+same descriptions. A required field is only required where its parent is set.
+";
+
+/// Fields that copy a Kubernetes type, whose members are not listed.
+const KUBERNETES_TYPES: [(&str, &str); 2] = [
+    (
+        "affinity",
+        "[Affinity](https://kubernetes.io/docs/concepts/scheduling-eviction/assign-pod-node/#affinity-and-anti-affinity)",
+    ),
+    ("conditions", "list of Condition"),
+];
+
+fn assert_committed(file: &str, generated: &str) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file);
+    if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
+        std::fs::write(&path, generated).expect("the file is written");
+    }
+    let committed = std::fs::read_to_string(&path).expect("the file is committed");
+    assert_eq!(
+        committed, generated,
+        "{file} differs from the types; run `make generate`"
+    );
+}
 
 #[test]
 fn committed_definitions_are_those_of_the_types() {
-    let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../charts/confman-crds/templates");
     for manifest in confman_crds::manifest::all().expect("the types make YAML") {
-        let path = folder.join(manifest.file);
-        if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
-            std::fs::write(&path, &manifest.yaml).expect("the file is written");
-        }
-        let committed = std::fs::read_to_string(&path).expect("the file is committed");
-        assert_eq!(
-            committed,
-            manifest.yaml,
-            "{} differs from the types; run `make generate`",
-            path.display()
-        );
+        let file = format!("charts/confman-crds/templates/{}", manifest.file);
+        assert_committed(&file, &manifest.yaml);
     }
+}
+
+#[test]
+fn the_committed_reference_describes_every_field() -> std::fmt::Result {
+    let (mut contents, mut sections) = (Vec::new(), String::new());
+    for definition in confman_crds::manifest::definitions().expect("the types make CRDs") {
+        let kind = &definition.spec.names.kind;
+        let version = serde_json::to_value(&definition.spec.versions[0]).expect("a version is JSON");
+        let schema = &version["schema"]["openAPIV3Schema"];
+        contents.push(format!("[{kind}](#{})", kind.to_lowercase()));
+        write!(sections, "\n## {kind}\n\n{}", text(&schema["description"]))?;
+        for name in definition.spec.names.short_names.iter().flatten() {
+            write!(sections, " Short name: `{name}`.")?;
+        }
+        sections.push('\n');
+        for part in ["spec", "status"] {
+            write!(sections, "\n### {kind} {part}\n\n")?;
+            sections += "| Field | Type | Default | Description |\n|---|---|---|---|\n";
+            write_fields(&mut sections, "", &schema["properties"][part])?;
+        }
+    }
+    let page = format!("{INTRODUCTION}\n{}\n{sections}", contents.join(", "));
+    assert_committed("docs/reference/crds.md", &page);
+    Ok(())
+}
+
+/// One table row for each field of `object`, followed by those of its members.
+fn write_fields(page: &mut String, prefix: &str, object: &Value) -> std::fmt::Result {
+    for (name, field) in object["properties"].as_object().into_iter().flatten() {
+        let path = format!("{prefix}{name}");
+        let description = link_pages(text(&field["description"]));
+        assert!(!description.is_empty(), "{path} has no description");
+        let (description, default) = description.rsplit_once(" Default: ").unwrap_or((&description, ""));
+        let mut required = object["required"].as_array().into_iter().flatten();
+        let default = if required.any(|required| required == name) {
+            "**Required**"
+        } else {
+            default.trim_end_matches('.')
+        };
+        // A default that the API server fills in must be the documented one.
+        let applied = match &field["default"] {
+            Value::String(text) => text.clone(),
+            scalar @ (Value::Bool(_) | Value::Number(_)) => scalar.to_string(),
+            Value::Null | Value::Array(_) | Value::Object(_) => String::new(),
+        };
+        assert!(
+            default.contains(&applied),
+            "{path} must end with \"Default: {applied}.\""
+        );
+        // An optional enum gets the description of its type, not that of the field.
+        let is_optional_enum = field["enum"].is_array() && field["nullable"] == true;
+        assert!(
+            !is_optional_enum || !default.is_empty(),
+            "{path} must state its default"
+        );
+        let copied = KUBERNETES_TYPES.iter().find(|(field, _)| field == name);
+        let kind = copied.map_or_else(|| type_of(field), |(_, kind)| (*kind).to_owned());
+        writeln!(page, "| `{path}` | {kind} | {default} | {description} |")?;
+        if copied.is_none() {
+            write_fields(page, &format!("{path}."), field)?;
+            write_fields(page, &format!("{path}[]."), &field["items"])?;
+        }
+    }
+    Ok(())
+}
+
+fn type_of(field: &Value) -> String {
+    if let Some(values) = field["enum"].as_array() {
+        let values = values.iter().filter_map(Value::as_str);
+        return values.map(|value| format!("`{value}`")).collect::<Vec<_>>().join(", ");
+    }
+    let members = &field["additionalProperties"];
+    let (minimum, maximum) = (field["minimum"].as_f64(), field["maximum"].as_f64());
+    match (text(&field["type"]), minimum, maximum) {
+        ("array", ..) => format!("list of {}", type_of(&field["items"])),
+        ("object", ..) if members.is_object() => format!("map of {}", type_of(members)),
+        ("", ..) if field["x-kubernetes-int-or-string"] == true => "quantity".to_owned(),
+        ("", ..) => "any".to_owned(),
+        (kind, Some(minimum), Some(maximum)) => format!("{kind}, {minimum} to {maximum}"),
+        (kind, Some(minimum), None) => format!("{kind}, at least {minimum}"),
+        (kind, ..) => kind.to_owned(),
+    }
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+/// `description` on one line, with each `docs/PAGE` as a link.
+fn link_pages(description: &str) -> String {
+    let words = description.split_whitespace().map(|word| {
+        match word.strip_prefix("`docs/").and_then(|rest| rest.split_once('`')) {
+            Some((page, punctuation)) => format!("[{page}](../{page}){punctuation}"),
+            None => word.to_owned(),
+        }
+    });
+    words.collect::<Vec<_>>().join(" ")
 }

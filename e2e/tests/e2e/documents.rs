@@ -1,9 +1,11 @@
 //! Pages that are generated from the code: `CONFMAN_WRITE_GENERATED=1` writes them again (`make generate`).
 
 use std::fmt::Write as _;
+use std::process::Command;
 
 use anyhow::Context as _;
 use confman_api::{limits, openapi};
+use confman_e2e::harness::processes::beside_this_program;
 use confman_e2e::harness::repository_root;
 use serde_json::{Map, Value};
 
@@ -27,6 +29,14 @@ segments; its slashes may be encoded as `%2F`. An answer carries `X-Correlation-
 read from the log: it holds everything up to that index at least.
 
 Every operation may also be answered with: ";
+
+const ABOVE_FLAGS: &str = "\
+# Command-line flags
+
+Generated from `--help` by `make generate`. A flag takes precedence over its environment variable. On Kubernetes, the operator
+sets the nodes' flags from the [`ConfmanCluster`](crds.md#confmancluster), and the Helm chart sets the operator's. See also the
+[logging and tracing variables](../operations/monitoring.md#logs) and the [kubectl plugin](kubectl-confman.md).
+";
 
 /// What any operation that needs a login may be answered with; said once.
 const USUAL: [&str; 11] = [
@@ -153,4 +163,55 @@ fn links(problems: &[String]) -> String {
 
 fn text(value: &Value) -> anyhow::Result<&str> {
     value.as_str().with_context(|| format!("{value} is no text"))
+}
+
+#[test]
+fn the_committed_page_of_flags_is_the_help_of_the_binaries() -> anyhow::Result<()> {
+    let mut page = ABOVE_FLAGS.to_owned();
+    for binary in ["confman-node", "confman-operator"] {
+        write!(page, "\n## {binary}\n")?;
+        write_command(&mut page, &[binary])?;
+    }
+    hold("reference/flags.md", &page)
+}
+
+/// A section for each subcommand of `command`, or for itself if it has none.
+fn write_command(page: &mut String, command: &[&str]) -> anyhow::Result<()> {
+    let mut process = Command::new(beside_this_program(command[0])?);
+    let output = process.args(&command[1..]).arg("-h").env_clear().output()?;
+    anyhow::ensure!(output.status.success(), "{command:?} -h: {output:?}");
+    // Long flags have their description on the next line.
+    let help = String::from_utf8(output.stdout)?.replace("\n          ", "  ");
+    let entries = |section: &'static str| {
+        let lines = help.lines().skip_while(move |line| *line != section).skip(1);
+        let lines = lines.take_while(|line| !line.is_empty());
+        let entries = lines.map(|line| line.trim().split_once("  ").unwrap_or((line.trim(), "")));
+        entries.filter(|(name, _)| !["help", "-h, --help"].contains(name))
+    };
+    if entries("Commands:").next().is_some() {
+        return entries("Commands:").try_for_each(|(name, _)| write_command(page, &[command, &[name]].concat()));
+    }
+    let about = help.lines().next().unwrap_or_default();
+    write!(page, "\n### {}\n\n{about}.\n", command.join(" "))?;
+    let usage = help.lines().find(|line| line.starts_with("Usage:"));
+    let usage = usage.context("the help has a usage line")?;
+    let mut header = "\n| Flag | Environment variable | Default | Description |\n|---|---|---|---|\n";
+    for (name, text) in entries("Arguments:").chain(entries("Options:")) {
+        let attribute = |name: &str| Some(text.split_once(&format!(" [{name}: "))?.1.split_once(']')?.0);
+        let description = text.split(" [").next().unwrap_or_default().trim();
+        anyhow::ensure!(!description.is_empty(), "{command:?} {name} has no description");
+        let (description, default) = match (description.rsplit_once(". Default: "), attribute("default")) {
+            (Some((description, default)), _) => (description, default.to_owned()),
+            (None, Some(default)) => (description, format!("`{default}`")),
+            (None, None) if usage.contains(name) => (description, "**Required**".to_owned()),
+            (None, None) => (description, String::new()),
+        };
+        let flag = name.split(' ').next().unwrap_or(name);
+        let variable = attribute("env").map(|variable| format!("`{}`", variable.trim_end_matches('=')));
+        let values = attribute("possible values").map(|values| format!(" One of `{}`.", values.replace(", ", "`, `")));
+        let (variable, values) = (variable.unwrap_or_default(), values.unwrap_or_default());
+        page.push_str(std::mem::take(&mut header));
+        writeln!(page, "| `{flag}` | {variable} | {default} | {description}.{values} |")?;
+    }
+    Ok(())
 }
