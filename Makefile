@@ -150,6 +150,8 @@ verify: prepare lint ## Check format, lints, docs, dependencies, tidiness and ge
 	@$(STEP) "go vet" e2e/scripts/go -C e2e/kube vet ./local ./pause
 	@$(STEP) "console: format, tsc, ESLint, dist" e2e/scripts/console check
 	@$(STEP) "libraries without the client feature" cargo check --package confman-api --package confman-crds --locked --quiet
+	@$(STEP) "examples: go vet" e2e/scripts/go vet docs/examples/watch.go
+	@$(STEP) "examples: ESLint" bash -c 'cd docs/examples && ../../node/console/node_modules/.bin/eslint --max-warnings 0 -c ../../node/console/eslint.config.js .'
 	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
 	@$(STEP) "bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
 	@$(STEP) "mutation patches apply" e2e/scripts/mutations check

@@ -2,6 +2,7 @@
 
 mod charts;
 mod documents;
+mod examples;
 mod gitops;
 mod kube;
 mod lifecycle;

@@ -239,7 +239,7 @@ fn claims(token: &str) -> anyhow::Result<Value> {
 }
 
 /// One request over a connection of its own.
-async fn send(node: &str, credential: &str, line: &str, body: Option<&Value>) -> anyhow::Result<Answer> {
+pub(crate) async fn send(node: &str, credential: &str, line: &str, body: Option<&Value>) -> anyhow::Result<Answer> {
     let body = body.map(Value::to_string).unwrap_or_default();
     let request = format!(
         "{line} HTTP/1.1\r\nhost: {node}\r\n{credential}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",

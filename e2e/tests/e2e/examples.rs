@@ -1,0 +1,120 @@
+//! The programs in `docs/examples` follow a real node through a change, a restart and a token rotation.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use confman_e2e::harness::kubectl::text_at;
+use confman_e2e::harness::nodes::{LocalNodes, Options};
+use confman_e2e::harness::people::{AUTHOR, People, REVIEWER};
+use confman_e2e::harness::processes::Process;
+use confman_e2e::harness::repository_root;
+use serde_json::{Map, Value, json};
+
+use crate::service_accounts::send;
+
+/// One more key than the examples request per page.
+const KEYS: usize = 1001;
+
+#[tokio::test]
+async fn the_examples_print_each_change_across_a_restart_and_a_token_rotation() -> anyhow::Result<()> {
+    let folder = tempfile::tempdir()?;
+    let people = People::new();
+    let mut options = Options::new(folder.path(), 1)?;
+    options.identity = people.identity()?;
+    let mut nodes = LocalNodes::start(&options).await?;
+    let subject = |name: &str| format!("user:{}/{name}", People::REALM);
+    let admin = format!("x-api-key: {}", nodes.api_key);
+    let bearer = |name: &str| format!("authorization: Bearer {}", people.token(name));
+    let roles = json!({"viewer": [subject("old"), subject("new")], "publisher": [subject(AUTHOR), subject(REVIEWER)]});
+    let namespace = json!({"path": "/apps", "settings": {"governance": {"roles": roles}}});
+    call(&nodes, &admin, "POST /api/v1/namespaces", &namespace).await?;
+    let mut view: Map<_, _> = (0..KEYS)
+        .map(|number| (format!("key-{number}"), json!(number)))
+        .collect();
+    let changes: Vec<_> = view
+        .iter()
+        .map(|(key, value)| json!({"key": key, "value": value}))
+        .collect();
+    let request = json!({"namespace": "/apps", "changes": changes});
+    let opened = call(&nodes, &bearer(AUTHOR), "POST /api/v1/publish-requests", &request).await?;
+    let approve = format!("POST /api/v1/publish-requests/{}/approve", text_at(&opened, "/id"));
+    call(
+        &nodes,
+        &bearer(REVIEWER),
+        &approve,
+        &json!({"digest": opened["digest"]}),
+    )
+    .await?;
+
+    let token_file = folder.path().join("token");
+    std::fs::write(&token_file, people.token("old"))?;
+    let mut examples = start(folder.path(), &nodes.http[0], &token_file)?;
+    wait_until_printed(&mut examples, &view).await?;
+
+    view.insert("inherited".to_owned(), json!({"retries": 3}));
+    call(&nodes, &admin, "PUT /api/v1/config/inherited", &view["inherited"]).await?;
+    wait_until_printed(&mut examples, &view).await?;
+
+    std::fs::write(&token_file, people.token("new"))?;
+    let roles = json!({"roles": {"viewer": [subject("new")]}});
+    call(&nodes, &admin, "PUT /api/v1/namespaces/apps:roles", &roles).await?;
+    nodes.restart(0).await?;
+    view.insert("key-999".to_owned(), json!("on the second page"));
+    call(&nodes, &admin, "PUT /api/v1/config/apps/key-999", &view["key-999"]).await?;
+    wait_until_printed(&mut examples, &view).await
+}
+
+async fn call(nodes: &LocalNodes, credential: &str, line: &str, body: &Value) -> anyhow::Result<Value> {
+    let (status, answer) = send(&nodes.http[0], credential, line, Some(body)).await?;
+    anyhow::ensure!(matches!(status, 200 | 201), "{line}: {status} {answer}");
+    Ok(answer)
+}
+
+fn start(folder: &Path, node: &str, token_file: &Path) -> anyhow::Result<Vec<Process>> {
+    let examples = repository_root().join("docs/examples");
+    // `go run` would leave its child behind when it is killed.
+    let binary = folder.join("watch");
+    let mut build = Command::new(repository_root().join("e2e/scripts/go"));
+    build.args(["build", "-o"]).arg(&binary).arg(examples.join("watch.go"));
+    let outcome = build.output().context("run go")?;
+    anyhow::ensure!(outcome.status.success(), "{}", String::from_utf8_lossy(&outcome.stderr));
+    let (mut python, mut javascript) = (Command::new("python3"), Command::new("node"));
+    python.arg(examples.join("watch.py"));
+    javascript.arg(examples.join("watch.mjs"));
+    let commands = [
+        ("go", Command::new(binary)),
+        ("python", python),
+        ("javascript", javascript),
+    ];
+    let started = commands.into_iter().map(|(name, mut command)| {
+        command.arg(format!("http://{node}")).arg("/apps").arg(token_file);
+        Process::start(name, command.env("no_proxy", "*"), folder)
+    });
+    started.collect()
+}
+
+async fn wait_until_printed(examples: &mut [Process], view: &Map<String, Value>) -> anyhow::Result<()> {
+    let deadline = Instant::now() + Duration::from_mins(1);
+    for example in examples {
+        loop {
+            example.expect_running()?;
+            let log = std::fs::read_to_string(example.log())?;
+            let last = log.lines().rev().find_map(|line| serde_json::from_str(line).ok());
+            if last.as_ref() == Some(view) {
+                break;
+            }
+            anyhow::ensure!(
+                Instant::now() < deadline,
+                "{} lacks the view: {:#?}",
+                example.log().display(),
+                log.lines()
+                    .map(|line| line.get(..200).unwrap_or(line))
+                    .collect::<Vec<_>>()
+            );
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    }
+    Ok(())
+}
