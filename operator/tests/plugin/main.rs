@@ -11,4 +11,5 @@ mod people;
 mod proxies;
 mod reviews;
 mod screens;
+mod tutorial;
 mod ui;

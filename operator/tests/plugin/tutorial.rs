@@ -1,0 +1,37 @@
+//! Runs the `sh` blocks of `docs/tutorial.md` in order. Each line of a `text` block must be in the output of the block before it.
+
+use std::path::Path;
+
+use crate::cluster::Cluster;
+use crate::people::Terminal;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_tutorial_moves_an_application_from_a_config_map() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/tutorial.md");
+    let page = std::fs::read_to_string(path).expect("the page can be read");
+    let cluster = Cluster::serving().await;
+    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    // `platform` is a root admin here, and gets the Kubernetes rights that the demo's admin has.
+    let admin = "kubectl --context admin create rolebinding tutorial --clusterrole cluster-admin --user platform \
+                 && kubectl config use-context platform \
+                 && timeout 30 bash -c 'until kubectl auth can-i create roles; do :; done'";
+    let (mut output, code) = terminal.shows(admin);
+    assert_eq!(code, Some(0), "{output}");
+    let script = tempfile::NamedTempFile::new().expect("a temporary file");
+    let mut checked = 0;
+    for block in page.split("```").skip(1).step_by(2) {
+        if let Some(commands) = block.strip_prefix("sh\n") {
+            std::fs::write(&script, commands).expect("the script can be written");
+            let code;
+            (output, code) = terminal.confirms(&format!("bash -euo pipefail {}", script.path().display()));
+            assert_eq!(code, Some(0), "{commands}\n{output}");
+            eprintln!("{commands}{output}");
+        } else if let Some(expected) = block.strip_prefix("text\n") {
+            for line in expected.lines() {
+                assert!(output.contains(line), "{line:?} is not in:\n{output}");
+                checked += 1;
+            }
+        }
+    }
+    assert!(checked > 0, "the page shows no output");
+}
