@@ -37,6 +37,11 @@ async fn a_change_set_is_reviewed_published_and_reverted_as_one_request() {
         &[],
     );
     assert_shows(&approve(), 0, &["/host", "+\"db-1\"", "+5432", "2 keys"]);
+    assert_shows(
+        &run("kubectl confman history payments/host"),
+        0,
+        &["user:ada", "user:bob"],
+    );
     let second = "changes: [{key: host, text: db-1}, {key: port, operation: Delete}, {key: url, text: db-2}]";
     assert_shows(&apply("second", second), 0, &[]);
     assert_shows(&approve(), 0, &["-5432", "+\"db-2\"", "2 keys"]);

@@ -46,7 +46,7 @@ pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), F
     if output.is_data() {
         return output.print(&json!({"items": versions}), String::new);
     }
-    let requesters = requesters(&nodes, &place.namespace, key).await;
+    let requesters = requesters(&nodes, &place.namespace, key, &versions).await;
     let requesters =
         requesters.map_err(|error| nodes.failure(&format!("read who asked for {}", place.path()), &error))?;
     write(&table(&versions, &requesters, output.is_wide()))
@@ -57,11 +57,35 @@ async fn requesters(
     nodes: &Nodes,
     namespace: &NamespacePath,
     key: &ConfigKey,
+    versions: &[VersionView],
+) -> Result<BTreeMap<RequestId, Principal>, ClientError> {
+    let of_key = AuditQuery {
+        key: Some(key.clone()),
+        ..AuditQuery::default()
+    };
+    let mut requesters = submitters(nodes, namespace, of_key).await?;
+    // The submission of a change set names no key.
+    for request in versions.iter().filter_map(|version| version.request_id.as_ref()) {
+        if !requesters.contains_key(request) {
+            let of_request = AuditQuery {
+                request: Some(request.clone()),
+                ..AuditQuery::default()
+            };
+            requesters.extend(submitters(nodes, namespace, of_request).await?);
+        }
+    }
+    Ok(requesters)
+}
+
+/// Who submitted each request that matches `query`.
+async fn submitters(
+    nodes: &Nodes,
+    namespace: &NamespacePath,
+    query: AuditQuery,
 ) -> Result<BTreeMap<RequestId, Principal>, ClientError> {
     let submitted = AuditQuery {
-        key: Some(key.clone()),
         action: Some(AuditAction::RequestSubmitted),
-        ..AuditQuery::default()
+        ..query
     };
     let events = all(async |paging| {
         let client = &nodes.client;
