@@ -86,7 +86,7 @@ async fn a_stored_schema_is_bound_at_one_revision() {
     let teams = NamespacePath::parse("/teams").expect("a path");
     let http = world.http();
     let store = async |text: &str| {
-        let schema = RawValue::from_string(text.to_owned()).expect("JSON");
+        let schema = RawValue::from_string(text.trim_start_matches('\u{feff}').to_owned()).expect("JSON");
         let written = http.write_schema(&teams, &schema, None).await;
         written.expect("an admin of / may").revision
     };
