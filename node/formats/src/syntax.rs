@@ -1,10 +1,13 @@
 //! The parsers of JSON, YAML and TOML, and their errors in one form.
 
 use granit_parser::{Event, Parser, Span};
-use jsonc_parser::{CollectOptions, ParseOptions};
+use jsonc_parser::tokens::Token;
+use jsonc_parser::{CollectOptions, ParseOptions, Scanner, ScannerOptions};
 use toml::de::DeTable;
+use toml_parser::lexer::TokenKind;
 
 use crate::format::Format;
+use crate::limits;
 use crate::lines::Lines;
 
 /// Where and why a text does not parse.
@@ -26,8 +29,8 @@ impl SyntaxError {
 
 /// Checks that `text` parses, if `file_name` ends in `.json`, `.yaml`, `.yml` or `.toml`.
 ///
-/// Several YAML documents, custom tags, JSON comments and trailing commas are fine. Aliases are not expanded and nesting is
-/// limited, so time and memory are linear in the text.
+/// Several YAML documents, custom tags, JSON comments and trailing commas are fine. Aliases are not expanded, and nesting
+/// and the number of values are limited, so time and memory are bounded.
 pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     match Format::of_extension(file_name) {
@@ -43,6 +46,7 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
 
 /// The value of JSON with comments and trailing commas; none if there are only comments.
 pub(crate) fn json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, SyntaxError> {
+    check_json_size(text)?;
     let options = ParseOptions {
         allow_comments: true,
         allow_trailing_commas: true,
@@ -67,6 +71,32 @@ pub(crate) fn json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, S
     }
 }
 
+/// Counts the values before the parser builds a tree, which can take 100 times the size of the text.
+fn check_json_size(text: &str) -> Result<(), SyntaxError> {
+    let (mut scanner, mut values) = (Scanner::new(text, &ScannerOptions::default()), 0_usize);
+    // The parser reports what the scanner cannot read.
+    while let Ok(Some(token)) = scanner.scan() {
+        match token {
+            // The string before it was a name.
+            Token::Colon => values = values.saturating_sub(1),
+            Token::CloseBrace | Token::CloseBracket | Token::Comma | Token::CommentLine(_) | Token::CommentBlock(_) => {
+            }
+            Token::OpenBrace
+            | Token::OpenBracket
+            | Token::String(_)
+            | Token::Word(_)
+            | Token::Boolean(_)
+            | Token::Number(_)
+            | Token::Null => values += 1,
+        }
+        if values > limits::VALUES {
+            let line = Lines::of(text).at(scanner.token_start());
+            return Err(SyntaxError::new(line, format!("more than {} values", limits::VALUES)));
+        }
+    }
+    Ok(())
+}
+
 /// The events of a YAML stream. Stop at the first error.
 pub(crate) fn yaml(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), SyntaxError>> {
     let mut options = granit_parser::Options::default();
@@ -76,10 +106,31 @@ pub(crate) fn yaml(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span),
 }
 
 pub(crate) fn toml(text: &str) -> Result<DeTable<'_>, SyntaxError> {
+    check_toml_size(text)?;
     DeTable::parse(text).map(toml::Spanned::into_inner).map_err(|error| {
         let offset = error.span().map_or(0, |span| span.start);
         SyntaxError::new(Lines::of(text).at(offset), error.message())
     })
+}
+
+/// Counts the tokens before the parser builds a tree, which can take 500 times the size of the text.
+fn check_toml_size(text: &str) -> Result<(), SyntaxError> {
+    let mut tables = 0;
+    for (count, token) in toml_parser::Source::new(text).lex().enumerate() {
+        tables += usize::from(matches!(
+            token.kind(),
+            TokenKind::Dot | TokenKind::LeftCurlyBracket | TokenKind::LeftSquareBracket
+        ));
+        let message = if tables > limits::TOML_TABLES {
+            format!("more than {} tables, arrays and dots", limits::TOML_TABLES)
+        } else if count > limits::TOML_TOKENS {
+            format!("more than {} tokens", limits::TOML_TOKENS)
+        } else {
+            continue;
+        };
+        return Err(SyntaxError::new(Lines::of(text).at(token.span().start()), message));
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -115,6 +166,21 @@ mod tests {
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn a_text_whose_tree_would_be_huge_is_refused_before_it_is_parsed() {
+        // None of these is closed, which only the parser would find.
+        for (name, start, item, count, expected) in [
+            ("a.toml", "a = [", "{a.b=1},", limits::TOML_TABLES / 2, "25000 tables"),
+            ("a.toml", "a = [", "1,", limits::TOML_TOKENS / 2, "500000 tokens"),
+            ("a.json", "[", "[[]],", limits::VALUES / 2, "200000 values"),
+        ] {
+            let error = check_syntax(name, &(start.to_owned() + &item.repeat(count))).expect_err("too large");
+            assert!(error.message.contains(expected), "{error}");
+        }
+        let text = format!("a = '{0}' # {0}", ".".repeat(limits::TOML_TABLES + 1));
+        assert_eq!(check_syntax("a.toml", &text), Ok(()));
     }
 
     #[test]
