@@ -13,6 +13,7 @@ use kube::config::Kubeconfig;
 use crate::connection::{Connection, Options};
 use crate::governance::Governed;
 use crate::request::{is_final, requester, subject};
+use crate::suggested::quoted;
 use crate::text::plain;
 
 /// Whoever presses a key does not wait for longer.
@@ -97,9 +98,14 @@ pub(crate) fn keys() -> Vec<CompletionCandidate> {
         let keys = requests.iter().map(|request| &request.spec);
         let keys = keys.flat_map(|spec| spec.keys().map(|key| format!("{}/{key}", spec.namespace_ref.name)));
         let namespaces = objects.iter().map(|object| format!("{}/", object.name_any()));
-        let all: BTreeSet<_> = namespaces.chain(keys).collect();
-        all.into_iter().map(CompletionCandidate::new).collect()
+        shell_safe(namespaces.chain(keys))
     })
+}
+
+/// Completion scripts expand candidates (`compgen -W`, `eval`), so a key such as `$(command)` must not be offered.
+fn shell_safe(words: impl Iterator<Item = String>) -> Vec<CompletionCandidate> {
+    let safe: BTreeSet<_> = words.filter(|word| quoted(word) == *word).collect();
+    safe.into_iter().map(CompletionCandidate::new).collect()
 }
 
 /// Contexts of the kubeconfig.
@@ -151,4 +157,17 @@ fn ask<T>(find: impl AsyncFnOnce(&Connection) -> Vec<T>) -> Vec<T> {
 
 fn typed_so_far() -> Options {
     TYPED.get().cloned().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_that_a_shell_would_expand_are_not_offered() {
+        let keys = ["a/$(id)", "a/`id`", "a/b c", "a/b>c", "a/Logging:Level"].map(str::to_owned);
+        let offered = shell_safe(keys.into_iter());
+        let offered: Vec<_> = offered.iter().map(|it| it.get_value().to_string_lossy()).collect();
+        assert_eq!(offered, ["a/Logging:Level"]);
+    }
 }

@@ -16,7 +16,7 @@ use crate::nodes::Nodes;
 use crate::output::Format;
 use crate::place::Place;
 use crate::request::diff_lines;
-use crate::suggested::KUBECTL_CONFMAN;
+use crate::suggested::{KUBECTL_CONFMAN, quoted};
 
 /// Of what.
 #[derive(Clone, Debug, clap::Args)]
@@ -83,8 +83,9 @@ pub(crate) async fn run(connection: &Connection, args: &Diff) -> Result<(), Fail
     let found = found.map_err(|error| nodes.failure(&format!("compare versions of {}", place.path()), &error))?;
     let found = found.ok_or_else(|| {
         Kind::NotFound.because(format!(
-            "{} has no such versions (any more), or you may not read them: `{KUBECTL_CONFMAN} history {0}` lists them",
-            place.path()
+            "{} has no such versions (any more), or you may not read them: `{KUBECTL_CONFMAN} history {}` lists them",
+            place.path(),
+            quoted(&place.path())
         ))
     })?;
     output.print(&found, || {

@@ -19,11 +19,11 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use super::report::code_span;
 use crate::connection::{Connection, Object, Options};
 use crate::failure::{Failure, Kind, kubernetes};
 use crate::manifests;
 use crate::nodes::{Nodes, all};
-use crate::text::plain;
 
 /// What applying one object would do.
 #[derive(Debug, Default, Serialize)]
@@ -122,10 +122,12 @@ async fn requested(
         let spec = match written {
             Written::Edit(spec) => {
                 let keys = stored.as_ref().map(|stored| config_set::overwritten(stored, &set.spec));
-                let keys = keys.filter(|keys| !keys.is_empty()).map(|keys| plain(&keys.join(", ")));
+                let keys = keys
+                    .filter(|keys| !keys.is_empty())
+                    .map(|keys| code_span(&keys.join(", ")));
                 planned
                     .notes
-                    .extend(keys.map(|keys| format!("It overwrites changes from elsewhere: `{keys}`")));
+                    .extend(keys.map(|keys| format!("It overwrites changes from elsewhere: {keys}")));
                 Some(*spec)
             }
             Written::Empty => None,

@@ -67,17 +67,24 @@ pub(super) fn markdown(all: &[Planned]) -> String {
     parts.join("\n")
 }
 
+fn most_backticks(text: &str) -> usize {
+    let runs = text.split(|letter| letter != '`');
+    runs.map(str::len).max().unwrap_or_default()
+}
+
+/// Inline code that its content cannot end.
+pub(super) fn code_span(text: &str) -> String {
+    let (text, longest) = (plain(text).replace('\n', " "), most_backticks(text));
+    let (fence, space) = ("`".repeat(longest + 1), if longest > 0 { " " } else { "" });
+    format!("{fence}{space}{text}{space}{fence}")
+}
+
 /// A code block that its content cannot end.
 fn fenced(language: &str, content: &str, room: &mut usize) -> Option<String> {
     let content = Some(plain(content.trim_end())).filter(|content| !content.is_empty())?;
     let shown: String = content.chars().take(*room).collect();
     *room -= shown.chars().count();
-    let longest = shown
-        .split(|letter| letter != '`')
-        .map(str::len)
-        .max()
-        .unwrap_or_default();
-    let fence = "`".repeat(longest.max(2) + 1);
+    let fence = "`".repeat(most_backticks(&shown).max(2) + 1);
     let cut = if shown.len() < content.len() {
         "\nThe rest is cut.\n"
     } else {
@@ -92,6 +99,8 @@ mod tests {
 
     #[test]
     fn values_and_names_cannot_leave_their_markdown_code() {
+        assert_eq!(code_span("a, b"), "`a, b`");
+        assert_eq!(code_span("a` @everybody `"), "`` a` @everybody ` ``");
         let planned = Planned {
             kind: "ConfigSet".to_owned(),
             name: "a`\n# b".to_owned(),
