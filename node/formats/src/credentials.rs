@@ -1,5 +1,6 @@
 //! Values that look like credentials, by their name or their content.
 
+use crate::decode::{decode, guess_charset};
 use crate::tree::{Node, Value};
 
 /// The last word of a name that holds a credential.
@@ -69,14 +70,25 @@ pub fn find_credential(name: &str, text: &str) -> Option<usize> {
 /// The line of the first credential in the value of `name`.
 pub(crate) fn find_in(name: &str, node: &Node) -> Option<usize> {
     if let Value::Map(members) = &node.value {
-        return members.iter().find_map(|(name, member)| find_in(name, member));
+        // An environment variable as Kubernetes and Helm charts list it.
+        let variable = || find_in_scalar(node.member("name")?.value.written()?, node.member("value")?);
+        return variable().or_else(|| members.iter().find_map(|(name, member)| find_in(name, member)));
     }
     if let Value::List(items) = &node.value {
         // A long name is not split into words again for each item.
         let name = &name[name.ceil_char_boundary(name.len().saturating_sub(64))..];
         return items.iter().find_map(|item| find_in(name, item));
     }
-    let line = find_credential(name, node.value.written()?)?;
+    find_in_scalar(name, node)
+}
+
+fn find_in_scalar(name: &str, node: &Node) -> Option<usize> {
+    let line = if let Value::Bytes(bytes) = &node.value {
+        // Latin-1 and UTF-16 files are kept as binary, which hides nothing.
+        find_credential(name, &decode(bytes, Some(guess_charset(bytes)?)).ok()?.text)?
+    } else {
+        find_credential(name, node.value.written()?)?
+    };
     Some(if node.line == 0 { line } else { node.line })
 }
 

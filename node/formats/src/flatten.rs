@@ -4,7 +4,7 @@ use confman_core::ids::ConfigKey;
 use serde_json::{Map, Value as Json};
 
 use crate::limits;
-use crate::message::Message;
+use crate::message::{Message, Report, excerpt};
 use crate::options::Arrays;
 use crate::tree::{Members, Node, Value};
 
@@ -18,15 +18,16 @@ pub struct Flattening<'a> {
 }
 
 impl Flattening<'_> {
-    /// One member for each leaf; empty objects, empty arrays and nulls are leaves. Also a message if nesting the names again
-    /// would give another document.
-    pub(crate) fn flatten(self, members: Members) -> (Members, Option<Message>) {
+    /// One member for each leaf; empty objects, empty arrays and nulls are leaves, and so is an object with a name that
+    /// cannot be part of a key.
+    pub(crate) fn flatten(self, members: Members, report: &mut Report) -> Members {
         let (mut flat, mut message) = (Members::new(), None);
         for (name, node) in members {
             self.check(&name, node.line, &mut message);
-            self.add(name, node, &mut flat, &mut message);
+            self.add(name, node, &mut flat, &mut message, report);
         }
-        (flat, message)
+        report.add_any(message);
+        flat
     }
 
     fn check(self, name: &str, line: usize, message: &mut Option<Message>) {
@@ -41,15 +42,31 @@ impl Flattening<'_> {
         }
     }
 
-    fn add(self, name: String, node: Node, flat: &mut Members, message: &mut Option<Message>) {
+    /// Whether each member of the object `name` makes a key. Annotations such as `kubernetes.io/name` do not.
+    fn can_split(self, name: &str, members: &Members, report: &mut Report) -> bool {
+        let is_key = |inner: &str| ConfigKey::parse(&format!("{name}{}{inner}", self.separator)).is_ok();
+        let Some((inner, node)) = members.iter().find(|(inner, _)| !is_key(inner)) else {
+            return true;
+        };
+        let text = format!(
+            "kept as one object, because {:?} cannot be part of a key",
+            excerpt(inner)
+        );
+        report.add(Message::warning(text).at(node.line).of(name));
+        false
+    }
+
+    fn add(self, name: String, node: Node, flat: &mut Members, message: &mut Option<Message>, report: &mut Report) {
         // The import is refused then, so the rest is not worth making.
         let is_within_limits = name.len() <= ConfigKey::MAX_BYTES && flat.len() <= limits::KEYS;
         let (separator, Node { line, value }) = (self.separator, node);
         match value {
-            Value::Map(members) if is_within_limits && !members.is_empty() => {
+            Value::Map(members)
+                if is_within_limits && !members.is_empty() && self.can_split(&name, &members, report) =>
+            {
                 for (inner, member) in members {
                     self.check(&inner, member.line, message);
-                    self.add(format!("{name}{separator}{inner}"), member, flat, message);
+                    self.add(format!("{name}{separator}{inner}"), member, flat, message, report);
                 }
             }
             Value::List(items) if is_within_limits && !items.is_empty() && self.arrays != Arrays::Keep => {
@@ -58,7 +75,7 @@ impl Flattening<'_> {
                         Arrays::Brackets => format!("{name}[{index}]"),
                         Arrays::Index | Arrays::Keep => format!("{name}{separator}{index}"),
                     };
-                    self.add(joined, item, flat, message);
+                    self.add(joined, item, flat, message, report);
                 }
             }
             leaf @ (Value::Null

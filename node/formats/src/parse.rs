@@ -65,9 +65,7 @@ pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report)
         return Ok((format, members));
     };
     let arrays = options.arrays;
-    let (members, message) = Flattening { separator, arrays }.flatten(members);
-    report.add_any(message);
-    Ok((format, members))
+    Ok((format, Flattening { separator, arrays }.flatten(members, report)))
 }
 
 /// The whole file as one member.

@@ -306,6 +306,24 @@ fn flattening_keeps_empty_values_and_finds_collisions() {
 }
 
 #[test]
+fn flattening_stops_at_names_that_cannot_be_keys() {
+    let text = "ingress:\n  port: 80\n  annotations:\n    a: b\n    kubernetes.io/class: nginx\n";
+    let expected = json!({"ingress.port": 80, "ingress.annotations": {"a": "b", "kubernetes.io/class": "nginx"}});
+    assert_eq!(values("a.yaml", text, "flatten=."), expected);
+    assert_eq!(findings("a.yaml", text, "flatten=."), ["warning 5"]);
+}
+
+#[test]
+fn credentials_are_found_in_env_lists_and_in_text_that_is_kept_as_binary() {
+    let text = "env:\n- name: PORT\n  value: '8080'\n- name: DB_PASSWORD\n  value: hunter2\n";
+    assert_eq!(findings("a.yaml", text, ""), ["error 5 credentials"]);
+    assert_eq!(
+        findings("a.properties", b"city=Z\xfcrich\npassword=hunter2\n", "format=raw"),
+        ["warning 0 charset", "error 2 credentials"]
+    );
+}
+
+#[test]
 fn a_consul_export_loses_its_folders() {
     let entry = |key: &str, value: &[u8]| json!({"key": key, "flags": 0, "value": base64::prelude::BASE64_STANDARD.encode(value)});
     let export = json!([

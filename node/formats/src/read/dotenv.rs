@@ -1,4 +1,6 @@
-//! dotenv, as most of its libraries read it, without interpolation. The crates for it interpolate, and report no lines.
+//! dotenv, as most of its libraries read it, without interpolation.
+//!
+//! The `dotenvy` crate always expands `$NAME`, also from the environment of the process, and reports no line numbers.
 
 use crate::lines::Lines;
 use crate::message::{Message, Report};

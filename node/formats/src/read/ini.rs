@@ -1,4 +1,7 @@
 //! INI, as Python's `configparser` reads it, with case kept, names before the first section, and names without a value.
+//!
+//! The `rust-ini` crate keeps no line numbers for entries, which messages need, and joins a line that ends with a backslash
+//! (`dir = C:\data\`) to the next even with escapes turned off.
 
 use std::collections::BTreeMap;
 

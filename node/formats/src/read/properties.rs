@@ -1,4 +1,7 @@
 //! Java properties, as `java.util.Properties.load` reads them, in the documents that Spring separates by `#---`.
+//!
+//! The `java-properties` crate refuses surrogate pairs, which is how Java writes an emoji. It also returns only unescaped
+//! text, so a dropped backslash or a missing separator could not be reported.
 
 use crate::message::{Message, Report};
 use crate::options::Quotes;

@@ -81,6 +81,13 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     if is_sensitive {
         tell("warning: the export has sensitive values");
     }
+    for (key, value) in &values {
+        if value.value_type() == ValueType::SecretRef {
+            tell(&format!(
+                "warning: {key} is a secret reference, and is written as text; elsewhere, add it with `submit --secret-ref`"
+            ));
+        }
+    }
     if let Some(directory) = &args.to_directory {
         return write_directory(directory, &values, is_sensitive);
     }
@@ -124,6 +131,18 @@ fn content(args: &Export, format: Format, values: &Values, path: &NamespacePath)
         let object = document()?.as_object().cloned();
         object.ok_or_else(|| refused(&"the value is not an object"))
     };
+    // dotenv and properties have no nesting: with --key, they hold the members of its value.
+    let members = if only.is_some() && matches!(format, Format::Dotenv | Format::Properties) {
+        let member = |(name, value): (String, Value)| -> Result<_, Failure> {
+            let key = ConfigKey::parse(&name).map_err(|error| refused(&error))?;
+            let value = ConfigValue::from_json_text(&value.to_string()).map_err(|error| refused(&error))?;
+            Ok((key, value))
+        };
+        Some(object()?.into_iter().map(member).collect::<Result<Values, _>>()?)
+    } else {
+        None
+    };
+    let values = members.as_ref().unwrap_or(values);
     let text = match format {
         Format::Raw => {
             let whole = |value: &ConfigValue| value.canonical_bytes().to_vec();
@@ -253,6 +272,23 @@ mod tests {
         let read = imported(format, &bytes, Options::default());
         assert_eq!(&read, values, "{format}: {}", bytes.escape_ascii());
         true
+    }
+
+    #[test]
+    fn a_flat_file_that_was_imported_as_one_key_is_exported_whole() {
+        let key = ConfigKey::parse("app").ok();
+        let args = Export {
+            key: key.clone(),
+            ..Export::default()
+        };
+        for format in [Format::Dotenv, Format::Properties] {
+            let options = Options {
+                key: key.clone(),
+                ..Options::default()
+            };
+            let values = imported(format, b"A=1\nB=x\n", options);
+            assert_eq!(exported(format, &values, &args), Ok(b"A=1\nB=x\n".to_vec()));
+        }
     }
 
     const NAMES: &str = r#"[a1 .:=#!"'<\[\]ü-]{1,4}"#;

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::effective::EffectiveValueView;
-use confman_api::ids::ConfigKey;
+use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::internal::RequestSpec;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::write::flat;
 use confman_formats::{Entry, Imported};
@@ -19,6 +20,7 @@ use crate::files::Files;
 use crate::nodes::{Nodes, value_of};
 use crate::output::{tell, write};
 use crate::request::diff_lines;
+use crate::suggested::{KUBECTL_CONFMAN, quoted};
 use crate::view::View;
 
 /// Where to, and from what.
@@ -59,6 +61,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         let Some(changes) = plan(options, args, &view, &imported)? else {
             return Ok(());
         };
+        check_sizes(&view.path, &changes)?;
         if let Some(key) = changes
             .keys()
             .find(|key| is_sensitive(&view, key) && changes[*key].is_some())
@@ -75,7 +78,14 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         .await;
     }
     let nodes = Nodes::direct(options)?;
-    let view = View::of_nodes(&nodes, direct::namespace(&args.name)?).await?;
+    let view = View::of_nodes(&nodes, direct::namespace(&args.name)?).await;
+    let view = view.map_err(|mut failure| {
+        if failure.kind == Kind::NotFound {
+            let advice = ".\nimport creates no namespace: an admin creates it with POST /api/v1/namespaces";
+            failure.message.push_str(advice);
+        }
+        failure
+    })?;
     let Some(changes) = plan(options, args, &view, &imported)? else {
         return Ok(());
     };
@@ -91,6 +101,30 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     let opened = nodes.client.open_change_set(&body).await;
     let opened = opened.map_err(|error| nodes.failure(&format!("import into {}", view.path), &error))?;
     direct::submitted(options, &nodes, opened, args.how.wait).await
+}
+
+/// Refuses values that do not fit into a `PublishRequest` object, and says how else to submit them.
+fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
+    let sizes = changes
+        .iter()
+        .filter_map(|(key, value)| Some((key, value.as_ref()?.canonical_bytes().len())));
+    let total: usize = sizes.clone().map(|(_, size)| size).sum();
+    let Some((key, size)) = sizes.max_by_key(|(_, size)| *size) else {
+        return Ok(());
+    };
+    let (what, limit) = if size > RequestSpec::MAX_VALUE_BYTES {
+        (format!("{key} has {size} bytes"), RequestSpec::MAX_VALUE_BYTES)
+    } else if total > RequestSpec::MAX_OBJECT_BYTES {
+        (format!("the values have {total} bytes"), RequestSpec::MAX_OBJECT_BYTES)
+    } else {
+        return Ok(());
+    };
+    Err(Kind::Usage.because(format!(
+        "{what}, and the limit through Kubernetes is {limit}; nothing was submitted.\n\
+         Import into {path} with --url and --token instead, or leave the largest value out and submit it alone:\n  \
+         {KUBECTL_CONFMAN} submit {} --draft --file FILE",
+        quoted(&path.join(key))
+    )))
 }
 
 /// Prints the changes, and returns them if they are to be submitted.
@@ -157,4 +191,22 @@ fn is_unchanged(live: &ConfigValue, entry: &Entry) -> bool {
     let has_no_type = live.json_string().is_some() || !entry.format.is_typed();
     let is_text = entry.value.value_type() == ValueType::String;
     *live == entry.value || (is_text && has_no_type && flat(live) == flat(&entry.value))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_too_large_for_an_object_is_named_with_the_command_for_it() {
+        let check = |size: usize| {
+            let value = ConfigValue::from_text(&"x".repeat(size)).expect("text");
+            let changes = Changes::from([(ConfigKey::parse("$big one").expect("a key"), Some(value))]);
+            check_sizes(&NamespacePath::root(), &changes)
+        };
+        assert_eq!(check(RequestSpec::MAX_VALUE_BYTES), Ok(()));
+        let message = check(RequestSpec::MAX_VALUE_BYTES + 1).expect_err("too large").message;
+        assert!(message.starts_with("$big one has 131073 bytes"), "{message}");
+        assert!(message.contains("submit '/$big one' --draft"), "{message}");
+    }
 }
