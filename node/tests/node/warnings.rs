@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use crate::cluster::Cluster;
 use crate::http::{Answer, Api};
 use crate::identity::{Tokens, cluster};
+use crate::writing::Dev;
 
 /// Ada and Bob are root admins; `/app` has a secret key, and `/app/eu` inherits from it.
 struct Team {
@@ -238,4 +239,29 @@ async fn deny_refuses_requests_dry_runs_rollbacks_and_the_approval_of_earlier_re
         .await;
     team.publish("/app", json!({"port": "http"})).await;
     team.govern(json!({"warnings": "warn"})).await.assert_status(202);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deny_refuses_direct_writes_also_when_colliding_keys_arrive_at_once() {
+    let dev = Dev::start().await;
+    let workflow = json!({"requireApproval": false, "warnings": "deny"});
+    dev.namespace("/app", json!({"workflow": workflow})).await;
+    let broken = dev.api.put_text("/config/app/app.toml", "a =").await;
+    assert_one(&warnings(&broken), &["InvalidSyntax"]);
+    dev.api.put_text("/drafts/app/app.toml", "a =").await.assert_status(200);
+    let keys = (0..6).flat_map(|number| ["-", ".", "_"].map(|between| format!("/config/app/a{between}{number}")));
+    let writes = keys.map(|path| dev.api.put(&path, 1).into_future());
+    let answers = futures::future::join_all(writes).await;
+    for alike in answers.chunks(3) {
+        let mut statuses: Vec<_> = alike.iter().map(|answer| answer.status).collect();
+        statuses.sort_unstable();
+        assert_eq!(statuses, [200, 422, 422]);
+    }
+    dev.api.put("/config/app/port", 80).await.assert_status(200);
+    assert_one(
+        &warnings(&dev.api.put("/config/app/port", "80").await),
+        &["TypeChanged"],
+    );
+    dev.api.delete("/config/app/port").await.assert_status(200);
+    dev.api.put("/config/app/port", "80").await.assert_status(200);
 }

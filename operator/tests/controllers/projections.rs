@@ -107,6 +107,16 @@ async fn a_key_that_cannot_be_rendered_is_warned_about_and_stops_no_other() {
         message.contains("ConfigMap shell is up to date, but lacks UID"),
         "{message}"
     );
+
+    let deny = json!({"workflow": {"warnings": "deny"}});
+    world.change_namespace("payments", "platform", deny).await;
+    let is_seen =
+        |it: &ConfigNamespace| it.status.as_ref().and_then(|it| it.observed_generation) == it.metadata.generation;
+    world.api().wait("payments", "declared", is_seen).await;
+    world.ask("ifs", "ada", request_for("IFS")).await;
+    let message = world.wait_reason("ifs", "WarningsDenied").await;
+    let warnings = world.request("ifs").await.status.expect("a status").warnings;
+    assert!(message.contains("IFS") && warnings.len() == 1, "{message} {warnings:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
