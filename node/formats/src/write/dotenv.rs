@@ -7,22 +7,34 @@ use confman_core::ids::ConfigKey;
 use super::{Entry, Layout, RenderError, Rendered, flat, without_sections};
 
 /// Variables that bash does not let a file set, or that mean something else afterwards.
-const RESERVED: [&str; 14] = [
+const RESERVED: [&str; 23] = [
     "_",
     "BASHOPTS",
     "BASHPID",
     "BASH_ARGC",
     "BASH_ARGV",
+    "BASH_COMMAND",
+    "BASH_LINENO",
+    "BASH_SOURCE",
+    "BASH_SUBSHELL",
     "BASH_VERSINFO",
+    "DIRSTACK",
+    "EPOCHREALTIME",
+    "EPOCHSECONDS",
     "EUID",
     "FUNCNAME",
     "GROUPS",
     "IFS",
+    "LINENO",
     "PPID",
+    "PS4",
     "RANDOM",
     "SHELLOPTS",
     "UID",
 ];
+
+/// Variables whose value bash evaluates as arithmetic, which runs the command in `a[$(command)]`.
+const ARITHMETIC: [&str; 5] = ["HISTCMD", "MAILCHECK", "OPTIND", "SECONDS", "SRANDOM"];
 
 /// Longest line, with its line feed, that Docker and kustomize read.
 const MAX_DOCKER_LINE_BYTES: usize = 64 * 1024;
@@ -90,6 +102,9 @@ impl Dialect {
             return Err(RenderError::ZeroByte { key: key.clone() });
         }
         let written = match self {
+            Self::Sh if ARITHMETIC.contains(&name) && text.parse::<u32>().is_err() => {
+                Err("is not a whole number, and a shell would evaluate it under this name")
+            }
             Self::Sh => Ok(for_sh(&text)),
             Self::Docker => for_docker(name, text),
             Self::Node => for_node(text),
@@ -217,6 +232,16 @@ mod tests {
             let file = rendered(dialect, &[("V", text(value))]).complete();
             assert_eq!(file, Ok(format!("V={expected}\n")));
         }
+    }
+
+    #[test]
+    fn sh_leaves_out_values_that_bash_would_execute() {
+        for key in ["OPTIND", "HISTCMD", "SRANDOM", "SECONDS", "MAILCHECK", "PS4"] {
+            let file = rendered(Dialect::Sh, &[(key, text("a[$(id)]"))]);
+            assert!(file.omitted.len() == 1 && !file.output.contains("$(id)"), "{file:?}");
+        }
+        let number = rendered(Dialect::Sh, &[("SECONDS", text("30"))]);
+        assert_eq!(number.complete().as_deref(), Ok("SECONDS=30\n"));
     }
 
     #[test]
