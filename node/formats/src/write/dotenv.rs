@@ -140,7 +140,9 @@ fn for_sh(text: &str) -> String {
     if is_bare(stem) {
         return format!("{stem}{backslashes}");
     }
-    if !stem.contains('\'') {
+    // python-dotenv halves `\\` in single quotes too. In double quotes it keeps the backslash before `$` and `` ` ``.
+    let python_needs_double_quotes = stem.contains(r"\\") && !stem.contains(['$', '`']);
+    if !(stem.contains('\'') || python_needs_double_quotes) {
         return format!("'{stem}'{backslashes}");
     }
     let mut escaped = String::new();
@@ -225,6 +227,7 @@ mod tests {
             (Dialect::Sh, "Corner Shop", "'Corner Shop'"),
             (Dialect::Sh, r"C:\new\reports", r"'C:\new\reports'"),
             (Dialect::Sh, r"^\d+$", r"'^\d+$'"),
+            (Dialect::Sh, r"\\server\share", r#""\\\\server\\share""#),
             (Dialect::Sh, "it's $HOME", r#""it's \$HOME""#),
             (Dialect::Docker, "Corner Shop", "Corner Shop"),
             (Dialect::Node, r#"{"msg":"it's"}"#, r#"`{"msg":"it's"}`"#),
