@@ -72,19 +72,6 @@ impl RenderError {
             | Self::InvalidValue { key, .. } => key,
         }
     }
-
-    /// The collision of two keys over `name`. A key that is spelled like the name gets it, else the one that sorts first.
-    pub fn collision(one: &ConfigKey, other: &ConfigKey, name: &str) -> Self {
-        let mut keys = [one.clone(), other.clone()];
-        keys.sort_by(|one, other| rank(one, name).cmp(&rank(other, name)));
-        let [first, second] = keys;
-        let name = name.to_owned();
-        Self::SameName { first, second, name }
-    }
-}
-
-fn rank<'k>(key: &'k ConfigKey, name: &str) -> (bool, &'k ConfigKey) {
-    (key.as_str() != name, key)
 }
 
 /// What a format made of some entries.
@@ -132,24 +119,21 @@ impl Layout {
         }
     }
 
-    /// Gives each entry its name, in the order given.
+    /// Gives each entry its name, in the order given. Of keys that collide, the first gets it.
     fn named<'e>(self, entries: impl IntoIterator<Item = Entry<'e>>) -> Vec<Result<(String, Entry<'e>), RenderError>> {
-        let named: Vec<_> = entries.into_iter().map(|entry| (self.name(entry.0), entry)).collect();
-        let mut owners = BTreeMap::<String, &ConfigKey>::new();
-        for (name, (key, _)) in &named {
-            if let Ok(name) = name {
-                let owner = owners.entry(name.clone()).or_insert(key);
-                *owner = rank(owner, name).min(rank(key, name)).1;
-            }
+        let mut owners = BTreeMap::<String, &'e ConfigKey>::new();
+        let mut named = Vec::new();
+        for entry in entries {
+            named.push(self.name(entry.0).and_then(|name| {
+                let owner = *owners.entry(name.clone()).or_insert(entry.0);
+                if owner == entry.0 {
+                    return Ok((name, entry));
+                }
+                let (first, second) = (owner.clone(), entry.0.clone());
+                Err(RenderError::SameName { first, second, name })
+            }));
         }
-        let owned = |(name, entry): (Result<String, RenderError>, Entry<'e>)| {
-            let name = name?;
-            match owners.get(&name).filter(|owner| **owner != entry.0) {
-                Some(owner) => Err(RenderError::collision(owner, entry.0, &name)),
-                None => Ok((name, entry)),
-            }
-        };
-        named.into_iter().map(owned).collect()
+        named
     }
 }
 

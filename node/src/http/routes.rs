@@ -3,6 +3,7 @@
 pub mod admin;
 pub mod audit;
 pub mod backups;
+mod collisions;
 pub mod compare;
 pub mod config;
 pub mod console;

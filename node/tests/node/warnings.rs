@@ -132,17 +132,17 @@ async fn a_key_that_cannot_be_rendered_is_named_before_approval_and_costs_no_oth
         (
             "/app",
             json!({"log-level": "a"}),
-            ["so log.level cannot", "dotenv-docker projection of /app/eu"],
+            ["so log-level cannot", "dotenv-docker projection of /app/eu"],
         ),
         (
             "/app/eu",
             json!({"log-level": "a"}),
-            ["so log.level cannot", "the dotenv view of /app/eu"],
+            ["so log-level cannot", "the dotenv view of /app/eu"],
         ),
         (
             "/app",
             json!({"tax_rate": 2}),
-            ["so tax.rate cannot", "the dotenv view of /app/eu"],
+            ["so tax_rate cannot", "the dotenv view of /app/eu"],
         ),
         (
             "/app",
@@ -200,6 +200,20 @@ async fn a_key_that_cannot_be_rendered_is_named_before_approval_and_costs_no_oth
         .get("/effective/app?dialect=node")
         .await
         .assert_field("dialect");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_key_does_not_take_the_variable_of_an_older_one() {
+    let team = Team::start().await;
+    team.publish("/app/eu", json!({"db_host": "deleted"})).await;
+    team.publish("/app/eu", json!({"db_host": null})).await;
+    team.publish("/app", json!({"db.host": "first"})).await;
+    team.publish("/app/eu", json!({"db_host": "new", "db-host": "new"}))
+        .await;
+    team.publish("/app", json!({"db.host": "updated"})).await;
+    let view = team.ada.get("/effective/app/eu?partial=true");
+    let text = view.header("accept", "text/x-dotenv").await.text;
+    assert!(text.starts_with("db_host=updated\n# left out db-host: "), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -266,7 +266,7 @@ mod tests {
 
     #[test]
     fn a_key_that_cannot_be_rendered_is_named_and_the_others_stay() {
-        let keys = ["UID", "a-b", "a.b", "c-d", "c_d", "Größe"];
+        let keys = ["UID", "a-b", "a.b", "c_d", "c-d", "Größe"];
         let mut entries = keys.map(|key| (key, text(key))).to_vec();
         entries.push(("zero", text("a\0b")));
         let file = rendered(Dialect::Sh, &entries);

@@ -18,12 +18,13 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{each, inherited};
 use confman_core::state::StateView as _;
 use confman_formats::write::dotenv::{self, Dialect};
-use confman_formats::write::{RenderError, properties};
+use confman_formats::write::{Layout, RenderError, properties};
 use confman_schema::Holding;
 use confman_store::{ReadError, Room, SnapshotView};
 use http::header::VARY;
 use http::{HeaderValue, Response, StatusCode};
 
+use super::collisions::oldest_first;
 use super::config::{represent, yaml};
 use crate::auth::access::{self, Namespaces, lineage};
 use crate::auth::known::Known;
@@ -167,7 +168,15 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
     let namespace = namespace.clone();
     let ((versions, next), revision) = app
         .list(move |view| {
-            let page = collect(view, &namespace, after.as_ref(), Room { items: limit, bytes })?;
+            let mut page = collect(view, &namespace, after.as_ref(), Room { items: limit, bytes })?;
+            if form.is_partial {
+                oldest_first(
+                    view,
+                    &layers(view, &namespace),
+                    Layout::Dotenv(form.dialect),
+                    &mut page.0,
+                )?;
+            }
             Ok((page, revision(view, &namespace)?))
         })
         .await?;

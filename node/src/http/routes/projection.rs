@@ -22,6 +22,7 @@ use confman_schema::Holding;
 use confman_store::{ReadError, Room, StateReader};
 use http::Response;
 
+use super::collisions::oldest_first;
 use super::config::yaml;
 use super::effective::layers;
 use crate::http::App;
@@ -55,6 +56,9 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
             };
             let (mut versions, mut room) = (Vec::new(), room);
             let more = view.effective_versions(&layers, None, &mut room, |version| versions.push(version))?;
+            if let Some(layout) = layout(format) {
+                oldest_first(view, &layers, layout, &mut versions)?;
+            }
             Ok((versions, more.is_some()))
         })
         .await?;

@@ -204,7 +204,7 @@ impl<'a> Search<'a, '_> {
                 && self.is_new(output, put)?
                 && let Some(other) = by_name.insert(name.clone(), put.key)
             {
-                self.note(output, put, collision(put.key, other, &name));
+                self.note(output, put, collision(put.key.min(other), put.key.max(other), &name));
             }
         }
         Ok(())
@@ -227,7 +227,7 @@ impl<'a> Search<'a, '_> {
             let collides = output.layout.name(put.key).is_ok_and(|own| own == name);
             if collides && self.reaches(output, put)? && self.is_new(output, put)? {
                 let problem = if output.is_readable || !output.nearer.contains(layer) {
-                    collision(put.key, other, &name)
+                    collision(other, put.key, &name)
                 } else {
                     format!("the key {} would get the same name as another key", put.key)
                 };
@@ -284,8 +284,10 @@ impl<'a> Search<'a, '_> {
     }
 }
 
-fn collision(one: &ConfigKey, other: &ConfigKey, name: &str) -> String {
-    let error = RenderError::collision(one, other, name);
+/// `first` is the older key, or of two new ones the one that sorts first.
+fn collision(first: &ConfigKey, second: &ConfigKey, name: &str) -> String {
+    let (first, second, name) = (first.clone(), second.clone(), name.to_owned());
+    let error = RenderError::SameName { first, second, name };
     format!("{error}, so {} cannot be rendered", error.key())
 }
 

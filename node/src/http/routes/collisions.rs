@@ -1,0 +1,53 @@
+//! Decides which key gets a variable or file name that several keys map to: the oldest, so that a new key never changes what
+//! an application reads under that name.
+
+use std::collections::BTreeMap;
+
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::state::StateView as _;
+use confman_formats::write::Layout;
+use confman_store::{ReadError, SnapshotView};
+
+/// Moves each key behind the older keys that it collides with, because renderers give a name to the first. Keys of the same
+/// age, and those without a collision, keep their order.
+pub(super) fn oldest_first(
+    view: &SnapshotView<'_>,
+    layers: &[NamespacePath],
+    layout: Layout,
+    versions: &mut [Version],
+) -> Result<(), ReadError> {
+    let mut by_name = BTreeMap::<String, Vec<ConfigKey>>::new();
+    for version in &*versions {
+        if let Ok(name) = layout.name(&version.key) {
+            by_name.entry(name).or_default().push(version.key.clone());
+        }
+    }
+    let mut ranks = BTreeMap::<ConfigKey, usize>::new();
+    for keys in by_name.into_values().filter(|keys| keys.len() > 1) {
+        let mut aged = Vec::new();
+        for key in keys {
+            aged.push((live_since(view, layers, &key)?, key));
+        }
+        aged.sort();
+        ranks.extend(aged.into_iter().enumerate().map(|(rank, (_, key))| (key, rank)));
+    }
+    versions.sort_by_key(|version| ranks.get(&version.key).copied().unwrap_or(0));
+    Ok(())
+}
+
+/// The log index since which one of `layers` has had `key` without a deletion, as far as its history is kept.
+fn live_since(view: &SnapshotView<'_>, layers: &[NamespacePath], key: &ConfigKey) -> Result<u64, ReadError> {
+    let mut since = u64::MAX;
+    for layer in layers {
+        let live = view.live_head(layer, key)?.map_or(0, |head| head.number);
+        for number in (1..=live).rev() {
+            let kept = view.version(layer, key, number)?;
+            let Some(version) = kept.filter(|version| version.value.is_some()) else {
+                break;
+            };
+            since = since.min(version.position.index);
+        }
+    }
+    Ok(since)
+}
