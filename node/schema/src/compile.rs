@@ -152,7 +152,7 @@ impl Engine {
     /// Compiles the first of `documents`, whose text is `text`.
     fn new(text: &str, documents: &[Document]) -> Result<Self, SchemaError> {
         let registry = documents::registry(documents)?;
-        let survey = Survey::of(&documents[0], &registry)?;
+        let survey = Survey::of(documents, &registry)?;
         let order = graph::order(&survey)?;
         graph::check_places(&survey)?;
         let patterns = patterns(&survey);

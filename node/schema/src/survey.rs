@@ -88,7 +88,7 @@ pub(super) struct Survey<'a> {
     pub(super) nested: usize,
     /// Each reference: its subschema, keyword and text.
     pub(super) references: Vec<(usize, &'a str, &'a str)>,
-    /// The subschemas with an `$id`, by their URI.
+    /// The documents and the subschemas with an `$id`, by their URI.
     resources: BTreeMap<String, Vec<&'a Value>>,
     by_address: BTreeMap<(*const Value, String), usize>,
     /// Values that are neither subschemas nor data, such as those of unknown keywords.
@@ -97,12 +97,17 @@ pub(super) struct Survey<'a> {
 }
 
 impl<'a> Survey<'a> {
-    /// Walks `root` and whatever it refers to in `registry`.
-    pub(super) fn of(root: &'a Document, registry: &'a Registry<'a>) -> Result<Self, SchemaError> {
+    /// Walks the first of `documents` and whatever it refers to in `registry`.
+    pub(super) fn of(documents: &'a [Document], registry: &'a Registry<'a>) -> Result<Self, SchemaError> {
+        let root = &documents[0];
         if !is_schema(&root.json) {
             return Err(SchemaError::new("", shape("a schema", "an object, true or false")));
         }
         let mut survey = Self::default();
+        // The registry lets an `$id` in one document replace another document.
+        for document in documents {
+            survey.resources.insert(document.uri.clone(), vec![&document.json]);
+        }
         let base = jsonschema::uri::from_str(ROOT_URI).map_err(|error| invalid("", &error))?;
         survey.enter_nested(registry, &root.json, String::new(), (&Arc::new(base), root.draft()))?;
         survey.nested = survey.subschemas.len();

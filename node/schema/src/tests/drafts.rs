@@ -181,3 +181,22 @@ fn stored_schemas_keep_their_own_draft_and_rules_and_may_share_an_id() {
         "confman:/shared/types?revision=1#/definitions/broken/$ref"
     );
 }
+
+#[test]
+fn an_id_in_a_stored_schema_cannot_replace_another_document() {
+    const TYPES: &str = "confman:/types?revision=1";
+    const OTHER: &str = "confman:/other?revision=1";
+    let secret = json!({ "password": { "x-confman-sensitive": true } });
+    let stored = |uri: &str, schema: Value| (SchemaReference::from_uri(uri).expect("a reference"), schema.to_string());
+    for (id, document) in [(TYPES, TYPES), ("json-schema:///", "")] {
+        let other = json!({ "$defs": { "copy": { "$id": id, "$defs": { "password": {} } } } });
+        let stored = StoredTexts::from([stored(TYPES, json!({ "$defs": secret })), stored(OTHER, other)]);
+        let schema = json!({
+            "$defs": secret,
+            "properties": { "a": { "$ref": format!("{document}#/$defs/password") }, "b": { "$ref": OTHER } },
+        });
+        let refused = CompiledSchema::compile_with(&schema.to_string(), &stored).err();
+        let refused = refused.expect("refused").to_string();
+        assert!(refused.contains("is ambiguous"), "{id}: {refused}");
+    }
+}
