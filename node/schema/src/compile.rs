@@ -26,6 +26,10 @@ const MAX_DISTINCT_PATTERNS: usize = 500;
 const MAX_LARGE_PATTERNS: usize = 16;
 const MAX_LARGE_PATTERN_BYTES: usize = 4 * 1024 * 1024;
 
+/// A regular expression is parsed whole before its compiled size is checked, and each `\p{…}` becomes kilobytes.
+const MAX_PATTERN_BYTES_V2: usize = 64 * 1024;
+const MAX_UNICODE_CLASSES: usize = 512;
+
 /// What the validator is given.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Syntax {
@@ -152,7 +156,7 @@ impl Engine {
     /// Compiles the first of `documents`, whose text is `text`.
     fn new(text: &str, documents: &[Document]) -> Result<Self, SchemaError> {
         let registry = documents::registry(documents)?;
-        let survey = Survey::of(documents, &registry)?;
+        let survey = Survey::of(documents, &registry, text.len())?;
         let order = graph::order(&survey)?;
         graph::check_places(&survey)?;
         let patterns = patterns(&survey);
@@ -162,6 +166,9 @@ impl Engine {
                 "different regular expressions",
                 MAX_DISTINCT_PATTERNS,
             ));
+        }
+        for (pattern, pointer) in &patterns {
+            check_pattern_size(pattern, pointer)?;
         }
         let is_version_one = version_one::accepts(text, &survey, &order);
         let costs = Costs::of(&survey, &order.leaves_first);
@@ -298,6 +305,24 @@ fn patterns<'a>(survey: &Survey<'a>) -> BTreeMap<&'a str, String> {
         found.extend(of_names.map(|(pattern, target)| (pattern, survey.subschemas[target].pointer.clone())));
     }
     found
+}
+
+fn check_pattern_size(pattern: &str, pointer: &str) -> Result<(), SchemaError> {
+    if pattern.len() > MAX_PATTERN_BYTES_V2 {
+        return Err(SchemaError::too_many(
+            pointer,
+            "bytes in one regular expression",
+            MAX_PATTERN_BYTES_V2,
+        ));
+    }
+    if pattern.matches(r"\p").count() + pattern.matches(r"\P").count() > MAX_UNICODE_CLASSES {
+        return Err(SchemaError::too_many(
+            pointer,
+            "Unicode classes in one regular expression",
+            MAX_UNICODE_CLASSES,
+        ));
+    }
+    Ok(())
 }
 
 fn compile_pattern(pattern: &str, pointer: &str, syntax: Syntax) -> Result<Validator<Metered>, SchemaError> {

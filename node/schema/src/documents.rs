@@ -13,6 +13,8 @@ use super::pointer::join;
 
 /// Base URI of the schema that is compiled.
 pub(super) const ROOT_URI: &str = "json-schema:///";
+/// Most bytes of [`base_uri_bytes`] in all documents. The registry keeps a full URI for each `$id` and each reference.
+const MAX_BASE_URI_BYTES: usize = 16 * 1024 * 1024;
 
 /// One schema file.
 #[derive(Clone)]
@@ -72,6 +74,25 @@ fn too_deep(value: &Value, depth: usize) -> Option<String> {
     in_items.next().or_else(|| in_members.next())
 }
 
+/// An upper bound on the bytes of the base URIs of all objects in `value`, whose own base URI has `inherited` bytes.
+fn base_uri_bytes(value: &Value, inherited: usize) -> usize {
+    match value {
+        Value::Object(members) => {
+            let ids = ["$id", "id"]
+                .into_iter()
+                .filter_map(|keyword| members.get(keyword)?.as_str());
+            let base = inherited + ids.filter(|id| !id.starts_with('#')).map(str::len).sum::<usize>();
+            let below = members.values().map(|member| base_uri_bytes(member, base));
+            below.fold(base, usize::saturating_add)
+        }
+        Value::Array(items) => {
+            let below = items.iter().map(|item| base_uri_bytes(item, inherited));
+            below.fold(0, usize::saturating_add)
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => 0,
+    }
+}
+
 /// Fetches nothing. Every other document is `null`, which is no schema, so that a reference to it fails only where it is used.
 pub(super) struct Offline;
 
@@ -83,6 +104,11 @@ impl Retrieve for Offline {
 
 /// The registry of `documents`, and of the meta-schemas that they refer to.
 pub(super) fn registry(documents: &[Document]) -> Result<Registry<'_>, SchemaError> {
+    let bytes = documents.iter().map(|document| base_uri_bytes(&document.json, 0));
+    if bytes.fold(0, usize::saturating_add) > MAX_BASE_URI_BYTES {
+        let what = "bytes in the base URIs ($id) of all subschemas";
+        return Err(SchemaError::too_many("", what, MAX_BASE_URI_BYTES));
+    }
     let resources = documents
         .iter()
         .map(|document| (&document.uri, document.draft().create_resource_ref(&document.json)));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use confman_core::schema::{KeyRules, MAX_SUBSCHEMAS};
+use confman_core::schema::{KeyRules, MAX_SCHEMA_BYTES, MAX_SUBSCHEMAS};
 use jsonschema::{Draft, Registry, Uri};
 use serde_json::{Map, Value};
 
@@ -17,6 +17,8 @@ use super::vocabulary::{self, Applicator, Applies};
 const MAX_SUBSCHEMAS_V2: usize = 50_000;
 /// Most bytes of the pointers of all subschemas, which the validator keeps too.
 const MAX_POINTER_BYTES: usize = 16 * 1024 * 1024;
+/// Most bytes of the pointers of all keywords and of their entries.
+const MAX_VISITED_BYTES: usize = 4 * MAX_POINTER_BYTES;
 
 /// One subschema.
 pub(super) struct Subschema<'a> {
@@ -93,17 +95,29 @@ pub(super) struct Survey<'a> {
     by_address: BTreeMap<(*const Value, String), usize>,
     /// Values that are neither subschemas nor data, such as those of unknown keywords.
     skipped: Vec<(String, &'a Value)>,
+    /// Whether a resource differs from another with its URI, by its address and the number of those known.
+    ambiguous: BTreeMap<(*const Value, usize), bool>,
     pointer_bytes: usize,
+    visited_bytes: usize,
+    /// One document of a size that release 0.1.0 accepts.
+    is_small: bool,
 }
 
 impl<'a> Survey<'a> {
-    /// Walks the first of `documents` and whatever it refers to in `registry`.
-    pub(super) fn of(documents: &'a [Document], registry: &'a Registry<'a>) -> Result<Self, SchemaError> {
+    /// Walks the first of `documents` and whatever it refers to in `registry`. Its text has `text_bytes`.
+    pub(super) fn of(
+        documents: &'a [Document],
+        registry: &'a Registry<'a>,
+        text_bytes: usize,
+    ) -> Result<Self, SchemaError> {
         let root = &documents[0];
         if !is_schema(&root.json) {
             return Err(SchemaError::new("", shape("a schema", "an object, true or false")));
         }
-        let mut survey = Self::default();
+        let mut survey = Self {
+            is_small: documents.len() == 1 && text_bytes <= MAX_SCHEMA_BYTES,
+            ..Self::default()
+        };
         // The registry lets an `$id` in one document replace another document.
         for document in documents {
             survey.resources.insert(document.uri.clone(), vec![&document.json]);
@@ -159,13 +173,7 @@ impl<'a> Survey<'a> {
         if index >= MAX_SUBSCHEMAS_V2 {
             return Err(SchemaError::too_many(pointer, "subschemas", MAX_SUBSCHEMAS_V2));
         }
-        if index >= MAX_SUBSCHEMAS && self.pointer_bytes > MAX_POINTER_BYTES {
-            return Err(SchemaError::too_many(
-                "",
-                "bytes in the paths of all subschemas",
-                MAX_POINTER_BYTES,
-            ));
-        }
+        self.visit(&pointer)?;
         let rules = json.as_object().map(|members| confman::read_rules(members, &pointer));
         self.subschemas.push(Subschema {
             rules: rules.transpose()?.unwrap_or_default(),
@@ -182,6 +190,30 @@ impl<'a> Survey<'a> {
         Ok(index)
     }
 
+    /// Counts `pointer`, and refuses a schema whose paths take too much memory or time.
+    fn visit(&mut self, pointer: &str) -> Result<(), SchemaError> {
+        self.visited_bytes = self.visited_bytes.saturating_add(pointer.len());
+        // Release 0.1.0 has no such limits, and what it compiled must go on compiling.
+        if self.is_small && self.subschemas.len() < MAX_SUBSCHEMAS && self.skipped.is_empty() {
+            return Ok(());
+        }
+        if self.pointer_bytes > MAX_POINTER_BYTES {
+            return Err(SchemaError::too_many(
+                "",
+                "bytes in the paths of all subschemas",
+                MAX_POINTER_BYTES,
+            ));
+        }
+        if self.visited_bytes > MAX_VISITED_BYTES {
+            return Err(SchemaError::too_many(
+                "",
+                "bytes in the paths of all keywords",
+                MAX_VISITED_BYTES,
+            ));
+        }
+        Ok(())
+    }
+
     fn read_keyword(
         &mut self,
         registry: &Registry<'_>,
@@ -189,8 +221,8 @@ impl<'a> Survey<'a> {
         keyword: &'a str,
         value: &'a Value,
     ) -> Result<(), SchemaError> {
-        let parent = &self.subschemas[index];
-        let pointer = join(&parent.pointer, keyword);
+        let pointer = join(&self.subschemas[index].pointer, keyword);
+        self.visit(&pointer)?;
         if let ("$ref" | "$dynamicRef" | "$recursiveRef", Some(reference)) = (keyword, value.as_str()) {
             self.references.push((index, keyword, reference));
             return Ok(());
@@ -201,6 +233,7 @@ impl<'a> Survey<'a> {
             }
             return Ok(());
         };
+        let parent = &self.subschemas[index];
         let (base, draft) = (Arc::clone(&parent.base), parent.draft);
         let is_ignored = draft < since || parent.is_bare_reference();
         let children: Box<dyn Iterator<Item = _>> = match (applicator, value) {
@@ -222,6 +255,7 @@ impl<'a> Survey<'a> {
         };
         for (pointer, child, applies) in children {
             if !is_schema(child) {
+                self.visit(&pointer)?;
                 self.skip(pointer, child);
                 continue;
             }
@@ -310,8 +344,15 @@ impl<'a> Survey<'a> {
         };
         let (json, within, draft) = document.into_inner();
         let base = within.base_uri();
-        let claims = self.resources.get(base.as_str()).into_iter().flatten();
-        if claims.copied().any(|other| !std::ptr::eq(other, json) && other != json) {
+        let claims = self.resources.get(base.as_str()).map(Vec::as_slice).unwrap_or_default();
+        let differs = || {
+            claims
+                .iter()
+                .copied()
+                .any(|other| !std::ptr::eq(other, json) && other != json)
+        };
+        let known = self.ambiguous.entry((std::ptr::from_ref(json), claims.len()));
+        if *known.or_insert_with(differs) {
             return Ok(Err("is ambiguous: two schemas have that $id"));
         }
         let document = self.enter(registry, json, format!("{uri}#"), (base, draft))?;

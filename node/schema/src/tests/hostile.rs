@@ -83,6 +83,8 @@ fn every_hostile_schema_is_refused_at_its_place_with_a_reason() {
 fn what_is_too_large_too_deep_or_too_many_is_refused_with_the_limit() {
     let patterns: Map<String, Value> = (0..501).map(|at| (format!("^k{at:03}$"), json!(true))).collect();
     let deepest = "/not".repeat(33);
+    let numbered =
+        |value: Value| -> Map<String, Value> { (0..700).map(|at| (at.to_string(), value.clone())).collect() };
     let cases = [
         (
             json!({ "title": "x".repeat(MAX_SCHEMA_BYTES_V2) }),
@@ -105,6 +107,31 @@ fn what_is_too_large_too_deep_or_too_many_is_refused_with_the_limit() {
             key_schema(&json!({ "properties": { "x".repeat(10_000): { "anyOf": vec![true; 2000] } } })),
             "",
             "bytes in the paths",
+        ),
+        (
+            json!({ "properties": { "x".repeat(300_000): { "anyOf": vec![true; 100] } } }),
+            "",
+            "bytes in the paths of all subschemas",
+        ),
+        (
+            json!({ "properties": { "x".repeat(100_000): numbered(json!({ "x-confman-sensitive": true })) } }),
+            "",
+            "bytes in the paths of all keywords",
+        ),
+        (
+            key_schema(&json!({ "$id": "x".repeat(100_000), "$defs": numbered(json!({ "$id": "#a" })) })),
+            "",
+            "bytes in the base URIs",
+        ),
+        (
+            json!({ "pattern": "x".repeat(65_537) }),
+            "/pattern",
+            "more than 65536 bytes in one regular expression",
+        ),
+        (
+            json!({ "pattern": r"\p{L}".repeat(513) }),
+            "/pattern",
+            "more than 512 Unicode classes",
         ),
         (
             doubling(40, |reference| reference),
