@@ -159,7 +159,9 @@ async fn at_cluster_version_one_only_schemas_that_the_release_compiles_are_store
     let bob = cluster.api(0).with_token(&bob);
     let draft_7 = json!({"$schema": "http://json-schema.org/draft-07/schema#"});
     let inline = json!({"schema": {"inline": draft_7.to_string()}});
+    let reference = json!({"$ref": "confman:/missing?revision=1"});
     for refused in [
+        bob.put("/schemas/open", &reference).await,
         bob.put("/schemas/open", &draft_7).await,
         bob.put("/namespaces/open:schema", &inline).await,
         bob.put("/namespaces/open:schema?dryRun=true", &inline).await,
@@ -167,7 +169,7 @@ async fn at_cluster_version_one_only_schemas_that_the_release_compiles_are_store
         refused.assert_status(409);
         assert!(refused.text.contains("needs cluster version 2"), "{}", refused.text);
     }
-    bob.put("/schemas/open", json!({"type": "object"}))
+    bob.put("/schemas/open", json!({"type": "object", "examples": [reference]}))
         .await
         .assert_status(200);
 }

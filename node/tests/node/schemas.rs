@@ -55,6 +55,16 @@ async fn a_large_draft_7_file_with_a_byte_order_mark_is_stored_and_referred_to_b
     let dangling = ada.put("/schemas/db", port("/definitions/none")).await;
     assert!(dangling.text.contains("leads to no schema"), "{}", dangling.text);
 
+    // Nor through a schema that she may read.
+    ada.put("/schemas/db", port("/definitions/port"))
+        .await
+        .assert_status(200);
+    let indirect = json!({"schema": {"stored": {"path": "/db", "revision": 1}}});
+    for path in ["/namespaces/db:schema", "/namespaces/db:schema?dryRun=true"] {
+        let refused = carol.put(path, &indirect).await;
+        assert_eq!(refused.problem().detail, early.problem().detail);
+    }
+
     ada.put("/namespaces/db:schema", &binding).await.assert_status(200);
     let ask = |value: Value| {
         ada.post(

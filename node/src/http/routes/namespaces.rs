@@ -13,7 +13,6 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
 use confman_core::schema_text::referenced;
 use confman_core::state::StateView as _;
-use confman_store::ReadError;
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
 
@@ -134,27 +133,24 @@ fn check_may_read_schema(
     let before = namespaces.get(path).map(|present| &present.settings.governance);
     let actor = call.actor()?;
     let may_read = |reference: &SchemaReference| may(&namespaces, actor, Action::ReadPublished, &reference.path);
+    let read = |reference: &SchemaReference| -> Result<Option<String>, Problem> {
+        let stored = app.reader.state().read(|view| view.schema(reference));
+        let stored = stored.map_err(|error| storage_problem(&error))?;
+        Ok(stored.filter(|_| may_read(reference)).map(|stored| stored.text))
+    };
     if let Some(text) = settings.governance.newly_inlined(before) {
-        let found = app.reader.state().read(|view| {
-            referenced(text, |reference| {
-                let stored = view.schema(reference)?.filter(|_| may_read(reference));
-                Ok::<_, ReadError>(stored.map(|stored| stored.text))
-            })
-        });
-        found
-            .map_err(|error| storage_problem(&error))?
-            .map_err(Problem::from_rejection)?;
+        referenced(text, read)?.map_err(Problem::from_rejection)?;
     }
     let Some(reference) = settings.governance.newly_bound(before) else {
         return Ok(());
     };
-    if may_read(reference) {
-        return Ok(());
-    }
-    Err(Problem::from_rejection(Rejection::SchemaNotFound {
-        path: reference.path.clone(),
-        revision: reference.revision,
-    }))
+    let Some(text) = read(reference)? else {
+        return Err(Problem::from_rejection(Rejection::SchemaNotFound {
+            path: reference.path.clone(),
+            revision: reference.revision,
+        }));
+    };
+    referenced(&text, read)?.map(drop).map_err(Problem::from_rejection)
 }
 
 async fn put(

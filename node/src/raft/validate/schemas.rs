@@ -62,6 +62,11 @@ impl Judge {
                 command: command.clone(),
             };
             dry_run(view, at, &proposal)??;
+            // At version 1 the rules do not check who may read them.
+            let version = self.state.cluster_version();
+            if version < 2 {
+                Err(Rejection::NewerClusterVersion { needed: 2, version })?;
+            }
         }
         compiled.map(drop)
     }
@@ -87,6 +92,10 @@ pub fn compile_with_references(
     let digest = Digest::of(text.as_bytes());
     if let Some(ready) = cache.ready(digest) {
         return Ok(ready.map_err(|error| invalid(&error)));
+    }
+    // Release 0.1.0 accepts such a `$ref` where it is data, as in `examples`, and that schema needs no stored one.
+    if !references(text).is_empty() && CompiledSchema::compile(text).is_ok_and(|schema| schema.cluster_version() == 1) {
+        return Ok(cache.get(digest, text).map_err(|error| invalid(&error)));
     }
     let stored = referenced(text, |reference| {
         view.schema(reference).map(|found| found.map(|stored| stored.text))

@@ -128,6 +128,11 @@ pub(crate) fn check_new_schema<V: StateView>(
     if let Some(text) = governance.newly_inlined(before) {
         check_references(context, actor, text)?;
     }
+    if let Some(reference) = governance.newly_bound(before)
+        && let Some(stored) = context.view.schema(reference).map_err(Stop::Fault)?
+    {
+        check_references(context, actor, &stored.text)?;
+    }
     check_schema(context, governance)
 }
 
