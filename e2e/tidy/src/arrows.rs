@@ -15,7 +15,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("confman-api", &["confman-core"]),
     ("confman-console", &[]),
     ("confman-schema", &["confman-api", "confman-core"]),
-    ("confman-formats", &["confman-core"]),
+    ("confman-formats", &["confman-api", "confman-core"]),
     ("confman-replication", &["confman-core"]),
     ("confman-store", &["confman-core"]),
     ("confman-sim", &["confman-core", "confman-replication"]),

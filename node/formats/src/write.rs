@@ -8,6 +8,7 @@ mod readers;
 
 use std::collections::BTreeMap;
 
+use confman_api::problem::{Problem, ProblemType};
 use confman_core::ids::ConfigKey;
 use confman_core::value::ConfigValue;
 
@@ -71,6 +72,14 @@ impl RenderError {
             | Self::InvalidName { key, .. }
             | Self::InvalidValue { key, .. } => key,
         }
+    }
+
+    /// The answer to a read of the whole view: 406, with the key in `field`.
+    pub fn problem(&self) -> Problem {
+        let detail = format!("{self}; add partial=true to get the other keys");
+        Problem::new(ProblemType::NotAcceptable, detail)
+            .field(self.key().to_string())
+            .limit("application/json, application/yaml, text/x-java-properties")
     }
 }
 

@@ -5,21 +5,62 @@ use std::sync::Arc;
 
 use confman_core::digest::Digest;
 use confman_core::schema_text::StoredTexts;
-use quick_cache::sync::Cache;
+use quick_cache::sync::{Cache, DefaultLifecycle};
+use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 
 use super::compile::CompiledSchema;
 use super::error::SchemaError;
 
+/// A schema counts once more for each so many bytes of its text, since its compiled size grows with that.
+const BYTES_PER_UNIT: usize = 8 * 1024;
+
 /// Shared between all requests of a node.
-pub struct SchemaCache(Cache<Digest, Result<Arc<CompiledSchema>, SchemaError>>);
+pub struct SchemaCache(Cache<Digest, Kept, BySize>);
+
+#[derive(Clone)]
+struct Kept {
+    compiled: Result<Arc<CompiledSchema>, SchemaError>,
+    /// Of its text and the stored schemas that it refers to.
+    bytes: usize,
+}
+
+/// Weighs up to `most`: a schema that did not fit would be compiled for every use.
+#[derive(Clone)]
+struct BySize {
+    most: usize,
+}
+
+impl Weighter<Digest, Kept> for BySize {
+    fn weight(&self, _: &Digest, kept: &Kept) -> u64 {
+        (1 + kept.bytes / BYTES_PER_UNIT).min(self.most) as u64
+    }
+}
 
 impl SchemaCache {
     /// Schemas a node keeps compiled.
     pub const CAPACITY: usize = 256;
 
-    /// Keeps up to about `capacity` schemas, preferring those in use; a power of two is never exceeded.
+    /// Keeps up to `capacity` small schemas, or fewer large ones, preferring those in use.
     pub fn new(capacity: usize) -> Self {
-        Self(Cache::new(capacity.max(1)))
+        let capacity = capacity.max(1);
+        let weighter = BySize {
+            most: capacity.div_ceil(4),
+        };
+        // One shard, so that a large schema has the whole capacity.
+        let mut options = OptionsBuilder::new();
+        options
+            .shards(1)
+            .estimated_items_capacity(capacity)
+            .weight_capacity(capacity as u64);
+        Self(match options.build() {
+            Ok(options) => Cache::with_options(
+                options,
+                weighter,
+                DefaultHashBuilder::default(),
+                DefaultLifecycle::default(),
+            ),
+            Err(_) => Cache::with_weighter(capacity, capacity as u64, weighter),
+        })
     }
 
     /// The schema with this text, compiled now if it is not kept. Who asks while another compiles it waits for that.
@@ -39,14 +80,19 @@ impl SchemaCache {
         stored: &StoredTexts,
     ) -> Result<Arc<CompiledSchema>, SchemaError> {
         debug_assert_eq!(digest, Digest::of(text.as_bytes()), "the digest is of the text");
-        let compile = || Ok::<_, Infallible>(CompiledSchema::compile_with(text, stored).map(Arc::new));
-        let Ok(compiled) = self.0.get_or_insert_with(&digest, compile);
-        compiled
+        let compile = || {
+            Ok::<_, Infallible>(Kept {
+                compiled: CompiledSchema::compile_with(text, stored).map(Arc::new),
+                bytes: text.len() + stored.values().map(String::len).sum::<usize>(),
+            })
+        };
+        let Ok(kept) = self.0.get_or_insert_with(&digest, compile);
+        kept.compiled
     }
 
     /// As [`Self::get`], if it is compiled already.
     pub fn ready(&self, digest: Digest) -> Option<Result<Arc<CompiledSchema>, SchemaError>> {
-        self.0.get(&digest)
+        self.0.get(&digest).map(|kept| kept.compiled)
     }
 
     /// How many are kept.

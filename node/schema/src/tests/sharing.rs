@@ -46,6 +46,17 @@ fn only_the_schemas_used_last_are_kept() -> Result<(), super::SchemaError> {
 }
 
 #[test]
+fn fewer_large_schemas_are_kept() {
+    let cache = SchemaCache::new(64);
+    for number in 0..20 {
+        let text = format!(r#"{{"title":"{number}","description":"{}"}}"#, "x".repeat(200_000));
+        let digest = Digest::of(text.as_bytes());
+        assert!(cache.get(digest, &text).is_ok());
+        assert!(cache.ready(digest).is_some() && cache.len() <= 4, "{}", cache.len());
+    }
+}
+
+#[test]
 fn a_refusal_is_kept_too() {
     let cache = SchemaCache::default();
     let text = "{\"type\":1}";

@@ -288,7 +288,7 @@ fn render(
         ViewRepresentation::Dotenv => {
             let file = dotenv::render(values(), form.dialect);
             match file.omitted.first() {
-                Some(error) if !form.is_partial => Err(not_renderable(error)),
+                Some(error) if !form.is_partial => Err(error.problem()),
                 Some(_) | None => Ok(file.output.into_bytes()),
             }
         }
@@ -297,15 +297,6 @@ fn render(
 }
 
 /// A reader that did not ask for a partial file must not start with a variable missing.
-fn not_renderable(error: &RenderError) -> Problem {
-    Problem::new(
-        ProblemType::NotAcceptable,
-        format!("{error}; add partial=true to get the other keys"),
-    )
-    .field(error.key().to_string())
-    .limit("application/json, application/yaml, text/x-java-properties")
-}
-
 fn too_large_to_be_whole() -> Problem {
     let detail = "the namespace sees more than goes into one file; JSON comes in pages";
     let limit = format!("{} and {}", limits::VIEW.text(), limits::VIEW_BYTES.text());
