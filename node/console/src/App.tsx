@@ -1,6 +1,6 @@
 import { MantineProvider } from "@mantine/core";
 import { QueryClientProvider } from "@tanstack/react-query";
-import { lazy, type ReactNode, Suspense } from "react";
+import type { ReactNode } from "react";
 import { Route, Router, Switch, useLocation } from "wouter";
 
 import { queryClient, useWhoami } from "./api/queries";
@@ -8,20 +8,21 @@ import { LoginContext } from "./auth/login";
 import { type Config, useSession } from "./auth/session";
 import { SignIn } from "./auth/SignIn";
 import { ErrorBoundary } from "./components/ErrorBoundary";
+import { onDemand } from "./components/onDemand";
 import { Empty, ErrorAlert, Loading } from "./components/states";
 import { Shell } from "./layout/Shell";
-import { AuditPage } from "./pages/AuditPage";
-import { BrowsePage } from "./pages/browse/BrowsePage";
-import { ClusterPage } from "./pages/ClusterPage";
-import { ComparePage } from "./pages/ComparePage";
-import { HistoryPage } from "./pages/HistoryPage";
 import { InboxPage } from "./pages/InboxPage";
 import { RequestPage } from "./pages/request/RequestPage";
 import { cspNonce, theme } from "./theme";
 import { BASE } from "./urls";
 
-// The editor is a third of all the code, and a reviewer never needs it.
-const EditPage = lazy(async () => ({ default: (await import("./pages/edit/EditPage")).EditPage }));
+// A reviewer needs only the inbox and the request page.
+const BrowsePage = onDemand("browse", async () => (await import("./pages/browse/BrowsePage")).BrowsePage);
+const HistoryPage = onDemand("history", async () => (await import("./pages/HistoryPage")).HistoryPage);
+const ComparePage = onDemand("compare", async () => (await import("./pages/ComparePage")).ComparePage);
+const AuditPage = onDemand("audit", async () => (await import("./pages/AuditPage")).AuditPage);
+const ClusterPage = onDemand("cluster", async () => (await import("./pages/ClusterPage")).ClusterPage);
+const EditPage = onDemand("edit", async () => (await import("./pages/edit/EditPage")).EditPage);
 
 export function App(): ReactNode {
   return (
@@ -60,9 +61,7 @@ function SignedIn({ config }: { config: Config }): ReactNode {
       <Shell>
         {/* Each page starts afresh, but the namespace tree stays as it was left. */}
         <ErrorBoundary key={path.startsWith("/browse") ? "/browse" : path}>
-          <Suspense fallback={<Loading />}>
-            <Routes />
-          </Suspense>
+          <Routes />
         </ErrorBoundary>
       </Shell>
     </LoginContext>

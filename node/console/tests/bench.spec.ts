@@ -60,7 +60,7 @@ test("benchmark", async ({ node, open }) => {
   report("First load of a request, compressed", `${Math.round((await transferred(page)) / 1000)} kB`, "300 kB");
   await measure("Namespace of 10,000 keys: first rows", "/browse/large", ".values a.key", "1000 ms");
   await measure("Namespace of 10,000 keys: all loaded", "/browse/large", '[aria-rowcount="10001"]');
-  await page.goto(`${node.url}/ui/edit/large`);
-  await page.waitForSelector(".drop-zone");
+  await page.goto(`${node.url}/ui/edit/large?key=service-00000`);
+  await page.waitForSelector(".cm-editor");
   report("First load of the editor, compressed", `${Math.round((await transferred(page)) / 1000)} kB`, "300 kB");
 });

@@ -1,4 +1,4 @@
-import { Kbd, Menu, Modal, UnstyledButton, useMantineColorScheme } from "@mantine/core";
+import { Kbd, Modal, UnstyledButton, useMantineColorScheme } from "@mantine/core";
 import { useDidUpdate, useDisclosure } from "@mantine/hooks";
 import { CheckIcon, TriangleDownIcon } from "@primer/octicons-react";
 import { type ReactNode, useRef } from "react";
@@ -68,43 +68,41 @@ const SCHEMES = [
   ["dark", "Dark"],
 ] as const;
 
+/** A native popover: the library's menu would add a tenth to the first load. */
 function AccountMenu({ showHelp }: { showHelp: () => void }): ReactNode {
   const { config, me } = useLogin();
   const { colorScheme, setColorScheme } = useMantineColorScheme();
+  const closes = { type: "button", popoverTarget: "account-menu", popoverTargetAction: "hide" } as const;
   return (
-    <Menu position="bottom-end" width={220} shadow="md">
-      <Menu.Target>
-        <UnstyledButton className="account-button" aria-label={`Account: ${me.principal}`}>
-          <Principal name={me.principal} avatar /> <TriangleDownIcon />
-        </UnstyledButton>
-      </Menu.Target>
-      <Menu.Dropdown>
+    <>
+      <UnstyledButton className="account-button" aria-label={`Account: ${me.principal}`} popoverTarget="account-menu">
+        <Principal name={me.principal} avatar /> <TriangleDownIcon />
+      </UnstyledButton>
+      <div id="account-menu" className="menu" popover="auto">
         {config.users?.map((user) => (
-          <Menu.Item
-            key={user.name}
-            leftSection={<Avatar principal={user.name} />}
-            onClick={() => signInAsSampleUser(user)}
-          >
-            Switch to {user.name}
-          </Menu.Item>
+          <button key={user.name} {...closes} onClick={() => signInAsSampleUser(user)}>
+            <Avatar principal={user.name} /> Switch to {user.name}
+          </button>
         ))}
-        {config.users && <Menu.Divider />}
+        {config.users && <hr />}
         {SCHEMES.map(([scheme, label]) => (
-          <Menu.Item
-            key={scheme}
-            rightSection={scheme === colorScheme && <CheckIcon aria-label="selected" />}
-            onClick={() => setColorScheme(scheme)}
-          >
-            {label} theme
-          </Menu.Item>
+          <button key={scheme} {...closes} aria-pressed={scheme === colorScheme} onClick={() => setColorScheme(scheme)}>
+            {label} theme {scheme === colorScheme && <CheckIcon className="push" />}
+          </button>
         ))}
-        <Menu.Divider />
-        <Menu.Item onClick={showHelp}>Keyboard shortcuts</Menu.Item>
-        <Menu.Item component="a" href={`${BASE}/licenses.txt`} target="_blank">
+        <hr />
+        <button {...closes} onClick={showHelp}>
+          Keyboard shortcuts
+        </button>
+        <a href={`${BASE}/licenses.txt`} target="_blank">
           Third-party licences
-        </Menu.Item>
-        {config.mode !== "kubectl" && <Menu.Item onClick={signOut}>Sign out</Menu.Item>}
-      </Menu.Dropdown>
-    </Menu>
+        </a>
+        {config.mode !== "kubectl" && (
+          <button {...closes} onClick={signOut}>
+            Sign out
+          </button>
+        )}
+      </div>
+    </>
   );
 }

@@ -31,7 +31,7 @@ export function useShortcuts(showHelp: () => void): void {
   const [, navigate] = useLocation();
   const previous = useRef("");
   useWindowEvent("keydown", (event) => {
-    const typing = "input, textarea, select, [contenteditable], [role=dialog], [role=menu]";
+    const typing = "input, textarea, select, [contenteditable], [role=dialog]";
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     if (event.target instanceof Element && event.target.closest(typing)) return;
     const section = previous.current === "g" ? SECTIONS.find(({ key }) => key === event.key) : undefined;

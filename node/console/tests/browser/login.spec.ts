@@ -49,7 +49,7 @@ test("unsent edits survive a login that ends, and OIDC returns to them", async (
     await page.getByRole("link", { name: "Cluster" }).click();
     await expect(page.getByText("Only admins of /")).toBeVisible();
     await button(page, /^Account/).click();
-    await page.getByRole("menuitem", { name: "Sign out" }).click();
+    await button(page, "Sign out").click();
     await expect(button(page, "Sign in with corp")).toBeVisible();
     expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
   } finally {

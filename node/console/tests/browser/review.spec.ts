@@ -16,7 +16,7 @@ test("a request is rejected, resubmitted, approved, published and reverted on a 
   await page.setViewportSize({ width: 390, height: 844 });
   const switchTo = async (user: string): Promise<void> => {
     await button(page, /^Account/).click();
-    await page.getByRole("menuitem", { name: `Switch to ${user}` }).click();
+    await button(page, `Switch to ${user}`).click();
     await expect(button(page, `Account: user:dev/${user}`)).toBeVisible();
   };
 

@@ -91,4 +91,8 @@ export async function tour(page: Page, samples: Samples, inspect: (name: string)
   await show("audit", "/audit?namespace=/payments/eu", "config.published");
   await show("cluster", "/cluster", "see spec.backup");
   await show("not-found", "/requests/pr-0", "Request not found");
+  await button(page, /^Account/).click();
+  await show("menu", undefined, "Dark theme");
+  await button(page, "Keyboard shortcuts").click();
+  await show("shortcuts", undefined, "Write a review");
 }
