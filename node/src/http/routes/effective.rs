@@ -18,7 +18,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{each, inherited};
 use confman_core::state::StateView as _;
 use confman_formats::write::dotenv::{self, Dialect};
-use confman_formats::write::{Layout, RenderError, properties};
+use confman_formats::write::{Layout, properties};
 use confman_schema::Holding;
 use confman_store::{ReadError, Room, SnapshotView};
 use http::header::VARY;
@@ -288,6 +288,7 @@ fn render(
         ViewRepresentation::Dotenv => {
             let file = dotenv::render(values(), form.dialect);
             match file.omitted.first() {
+                // A reader that did not ask for a partial file must not start with a variable missing.
                 Some(error) if !form.is_partial => Err(error.problem()),
                 Some(_) | None => Ok(file.output.into_bytes()),
             }
@@ -296,7 +297,6 @@ fn render(
     }
 }
 
-/// A reader that did not ask for a partial file must not start with a variable missing.
 fn too_large_to_be_whole() -> Problem {
     let detail = "the namespace sees more than goes into one file; JSON comes in pages";
     let limit = format!("{} and {}", limits::VIEW.text(), limits::VIEW_BYTES.text());
