@@ -6,9 +6,7 @@ use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::outcome::Rejection;
 use confman_core::principal::Principal;
-use confman_core::publish_request::{
-    GovernanceChange, Operation, PublishRequest, RequestState, Step, StepKind, Subject,
-};
+use confman_core::publish_request::{Operation, PublishRequest, RequestState, Step, StepKind, Subject};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::warning::Warning;
 use garde::Validate;
@@ -21,7 +19,9 @@ use crate::config::PositionView;
 use crate::diff::{DiffView, present};
 
 // What stamps and approvals bind, for admission and clients.
-pub use confman_core::publish_request::{Content, KeyChange, change_set_digest, content_digest, spec_digest};
+pub use confman_core::publish_request::{
+    Content, GovernanceChange, KeyChange, change_set_digest, content_digest, spec_digest,
+};
 
 /// One publish request.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]

@@ -138,6 +138,20 @@ async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
 
     let revert = ada.submit(json!({"reverts": request["id"]})).await;
     assert_eq!(revert["operation"], "Delete");
+
+    // The same change under the same name has the same digest, but is another request.
+    let (deleted, name) = (&revert, revert["object"]["name"].as_str().expect("it has an object"));
+    assert_shows(
+        &terminal.shows(&format!("kubectl delete publishrequest {name}")),
+        0,
+        &[],
+    );
+    let revert = ada.submit(json!({"reverts": request["id"]})).await;
+    assert_eq!(
+        (&revert["object"], &revert["digest"]),
+        (&deleted["object"], &deleted["digest"])
+    );
+    bob.decide(deleted, "approve", 409).await;
     assert_eq!(ada.decide(&revert, "withdraw", 200).await["state"], "Withdrawn");
 
     let loosen = r#"kubectl --context platform patch confignamespace/payments --type merge \

@@ -40,10 +40,15 @@ pub(super) fn of(
             })
         }))
     };
+    // The status of a governed object takes approvals and rejections only.
+    let needs_old_spec = (is_kubernetes_login && request.object.is_none()).then(|| RefusalView {
+        code: "kubernetesLogin".to_owned(),
+        message: "to withdraw a governance change, apply the object's earlier spec again".to_owned(),
+    });
     Ok(RefusalsView {
         approve: refusal(Decided::Approve)?,
         reject: refusal(Decided::Reject)?,
         publish: refusal(Decided::Publish)?,
-        withdraw: refusal(Decided::Withdraw)?,
+        withdraw: refusal(Decided::Withdraw)?.or(needs_old_spec),
     })
 }

@@ -5,7 +5,7 @@ use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::namespace::Claim;
 use confman_api::problem::{Problem, ProblemType};
-use confman_api::publish_request::{DecisionBody, PublishRequestView, RollbackBody};
+use confman_api::publish_request::{DecisionBody, GovernanceChange, PublishRequestView, RollbackBody};
 use confman_api::target;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster};
 use confman_translate::config_set::desired;
@@ -160,31 +160,44 @@ async fn decide(
 /// The Kubernetes namespace of the object that takes the reviews of `request`, and the name that commands give it.
 async fn object_of(backend: &Backend, request: &PublishRequestView) -> Result<Option<(String, String)>, Problem> {
     if let Some(object) = &request.object {
+        let found = backend
+            .kubernetes(&object.kubernetes_namespace)
+            .request(&object.name)
+            .await;
+        // An object made again under that name is another request, and can have the same digest.
+        if found.map_err(of_failure)?.uid().as_deref() != Some(request.id.as_str()) {
+            let detail = format!("{} was deleted, and another request has its name now", object.name);
+            return Err(Problem::new(ProblemType::Conflict, detail));
+        }
         return Ok(Some((object.kubernetes_namespace.clone(), object.name.clone())));
     }
-    if request.governance.is_none() {
-        return Ok(None);
-    }
-    if let Some((claim, _)) = claim(backend, &request.namespace).await? {
-        let found = waiting::<ConfigNamespace>(backend, &claim.kubernetes_namespace, &claim.name, &request.id).await?;
-        if found.is_some() {
-            return Ok(found);
+    match &request.governance {
+        // An object that adopts a namespace does not manage it until this change is approved.
+        Some(GovernanceChange::Settings(change)) => match &change.claim {
+            Some(claim) => {
+                let found = waiting::<ConfigNamespace>(backend, &claim.kubernetes_namespace, &claim.name, &request.id);
+                found.await.map(Some)
+            }
+            None => Ok(None),
+        },
+        Some(GovernanceChange::Cluster(_)) => {
+            let namespace = backend.cluster.namespace.as_deref().unwrap_or_default();
+            let found = waiting::<ConfmanCluster>(backend, namespace, &backend.cluster.name, &request.id);
+            found.await.map(Some)
+        }
+        Some(GovernanceChange::Entry { .. } | GovernanceChange::Identity(_) | GovernanceChange::StampKey(_)) | None => {
+            Ok(None)
         }
     }
-    if !request.namespace.is_root() {
-        return Ok(None);
-    }
-    let namespace = backend.cluster.namespace.as_deref().unwrap_or_default();
-    waiting::<ConfmanCluster>(backend, namespace, &backend.cluster.name, &request.id).await
 }
 
-/// The object, if the governance change `id` waits in its status.
+/// The object in whose status the governance change `id` must be waiting.
 async fn waiting<K: Governed>(
     backend: &Backend,
     namespace: &str,
     name: &str,
     id: &RequestId,
-) -> Result<Option<(String, String)>, Problem> {
+) -> Result<(String, String), Problem> {
     let object = backend
         .kubernetes(namespace)
         .named::<K>(name)
@@ -194,7 +207,14 @@ async fn waiting<K: Governed>(
         .standing()
         .pending
         .is_some_and(|pending| pending.request_id == id.as_str());
-    Ok(waits.then(|| (namespace.to_owned(), object.address())))
+    if !waits {
+        let detail = format!(
+            "{id} is not pending in the status of {}; read it again",
+            object.address()
+        );
+        return Err(Problem::new(ProblemType::Conflict, detail));
+    }
+    Ok((namespace.to_owned(), object.address()))
 }
 
 /// The `ConfigSet` objects of the config namespace in the query, with their keys.
