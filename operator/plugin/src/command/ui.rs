@@ -11,7 +11,7 @@ use std::convert::Infallible;
 use std::net::Ipv4Addr;
 use std::process::{Command, Stdio};
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use confman_api::limits;
@@ -125,7 +125,7 @@ impl Server {
         let path = head.uri.path();
         guard::check_site(&head.headers)?;
         if head.method == Method::GET && !path.starts_with("/api/") && path != CONFIG_SETS {
-            let response = match self.guard.launch(path) {
+            let response = match self.guard.launch(path, Instant::now()) {
                 Some(link) => confman_console::redirect(&link),
                 None => confman_console::respond(path, &head.headers, &self.login),
             };

@@ -1,6 +1,7 @@
 //! Keeps other users of this machine, and other sites in the browser, from acting as the caller.
 
 use std::cell::Cell;
+use std::time::{Duration, Instant};
 
 use confman_api::problem::{Problem, ProblemType};
 use confman_console::{PREFIX, loopback_host};
@@ -9,13 +10,18 @@ use http::header::{AUTHORIZATION, ORIGIN};
 use subtle::ConstantTimeEq as _;
 
 use crate::failure::{Failure, Kind};
+use crate::output::tell;
+
+/// How long the browser has to open the launch path. Without a browser, it would stay valid for the whole run.
+const LAUNCH_WITHIN: Duration = Duration::from_secs(60);
 
 /// The secrets of one run.
 pub(super) struct Guard {
     secret: String,
     /// The browser is started with this path, since other users can read its arguments. It works once.
     launch_path: String,
-    is_launched: Cell<bool>,
+    /// None once the path was used.
+    launch_deadline: Cell<Option<Instant>>,
 }
 
 impl Guard {
@@ -28,7 +34,7 @@ impl Guard {
         Ok(Self {
             secret: random()?,
             launch_path: format!("/launch/{}", random()?),
-            is_launched: Cell::new(false),
+            launch_deadline: Cell::new(Some(Instant::now() + LAUNCH_WITHIN)),
         })
     }
 
@@ -41,9 +47,19 @@ impl Guard {
         &self.launch_path
     }
 
-    /// The link, the first time that `path` is the launch path.
-    pub(super) fn launch(&self, path: &str) -> Option<String> {
-        (is_same(path, &self.launch_path) && !self.is_launched.replace(true)).then(|| self.link())
+    /// The link, the first time that `path` is the launch path, unless that has expired.
+    pub(super) fn launch(&self, path: &str, now: Instant) -> Option<String> {
+        if !is_same(path, &self.launch_path) {
+            return None;
+        }
+        let Some(deadline) = self.launch_deadline.take() else {
+            tell(
+                "Warning: the browser's one-time link was opened twice. If another user of this machine may have been \
+                 first, press Ctrl-C and start again with --no-browser.",
+            );
+            return None;
+        };
+        (now < deadline).then(|| self.link())
     }
 
     pub(super) fn check_secret(&self, headers: &HeaderMap) -> Result<(), Problem> {
@@ -79,8 +95,15 @@ mod tests {
     #[test]
     fn the_launch_path_gives_the_secret_once() {
         let guard = Guard::new().expect("randomness");
-        assert_eq!(guard.launch("/launch/guess"), None);
-        assert_eq!(guard.launch(guard.launch_path()), Some(guard.link()));
-        assert_eq!(guard.launch(guard.launch_path()), None);
+        let now = Instant::now();
+        assert_eq!(guard.launch("/launch/guess", now), None);
+        assert_eq!(guard.launch(guard.launch_path(), now), Some(guard.link()));
+        assert_eq!(guard.launch(guard.launch_path(), now), None);
+    }
+
+    #[test]
+    fn the_launch_path_expires() {
+        let guard = Guard::new().expect("randomness");
+        assert_eq!(guard.launch(guard.launch_path(), Instant::now() + LAUNCH_WITHIN), None);
     }
 }
