@@ -89,3 +89,10 @@ export function withEdits(current: Unsent, added: Edit[]): Unsent {
   const keys = new Set(added.map(({ key }) => key));
   return { ...current, edits: [...added, ...current.edits.filter(({ key }) => !keys.has(key))] };
 }
+
+/** What is left once `sent` is submitted: whatever was typed while it was under way. */
+export function withoutSent(current: Unsent, sent: KeyChange[]): Unsent {
+  const done = new Set(sent.map((change) => JSON.stringify(change)));
+  const edits = current.edits.filter((edit) => !done.has(JSON.stringify(changeOf(edit))));
+  return edits.length > 0 ? { edits, reason: "" } : NOTHING_UNSENT;
+}

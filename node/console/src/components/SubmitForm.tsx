@@ -24,7 +24,7 @@ interface Props {
   isBehind?: boolean;
   reason: string;
   onReasonChange: (reason: string) => void;
-  onSubmitted?: () => void;
+  onSubmitted?: (sent: Submission) => void;
   /** Does the same through Kubernetes, where a manifest of the changes cannot. */
   command?: string;
 }
@@ -50,10 +50,10 @@ export function SubmitForm(props: Props): ReactNode {
   const send = useMutation({
     mutationFn: async (body: Submission) =>
       submit(config.mode === "kubectl" ? await withDrafts(body, secretKeys(checked)) : body),
-    onSuccess: ({ id }) => {
+    onSuccess: ({ id }, sent) => {
       void queryClient.invalidateQueries({ queryKey: ["workflow"] });
       navigate(urls.request(id));
-      props.onSubmitted?.();
+      props.onSubmitted?.(sent);
     },
   });
 

@@ -11,6 +11,7 @@ import { Visible } from "../components/Visible";
 import { includesIgnoringCase, INVISIBLE } from "../text";
 import { type Content, contentOf, textOf, typeName } from "../values";
 import type { Change } from "./changes";
+import { useReportCut } from "./cut";
 import { DiffTable } from "./DiffTable";
 
 const FIRST_CHANGES = 30;
@@ -29,6 +30,7 @@ export function ChangeList({ changes, heading, actions }: Props): ReactNode {
   const [layout, setLayout] = useLocalStorage({ key: "confman.diff", defaultValue: "Split", ...immediately });
   const isWide = useMediaQuery("(min-width: 48em)", true, immediately);
   const matching = changes.filter((change) => includesIgnoringCase(change.key, search));
+  useReportCut(Math.min(shown, matching.length) < changes.length);
   return (
     <section className="stack" aria-label="Changes">
       <div className="row spread">
@@ -57,6 +59,16 @@ export function ChangeList({ changes, heading, actions }: Props): ReactNode {
   );
 }
 
+/** Quotes tell "1" from 1, and show an empty string and outer spaces. A bare side could pass for a quoted one. */
+function textsOf(before: Content | undefined, after: Content, changesType: boolean): (string | undefined)[] {
+  const sides = [before, after];
+  const strings = sides.map((side) => (side?.kind === "value" && typeof side.value === "string" ? side.value : null));
+  const isBlank = (text?: string | null): boolean => text?.trim() === "";
+  const isLine = (text?: string | null): boolean => text?.includes("\n") === false;
+  const quotesLines = changesType || strings.some((text) => isBlank(text) || (isLine(text) && text !== text?.trim()));
+  return sides.map((side, at) => side && textOf(side, isBlank(strings[at]) || (quotesLines && isLine(strings[at]))));
+}
+
 function ChangeCard(props: { change: Change; isSplit: boolean; children: ReactNode }): ReactNode {
   const { change, isSplit, children } = props;
   const [isOpen, setOpen] = useState(true);
@@ -65,14 +77,8 @@ function ChangeCard(props: { change: Change; isSplit: boolean; children: ReactNo
   const { key, after, note, status } = change;
   const [typeBefore, typeAfter] = [before && typeName(before), typeName(after)];
   const changesType = typeBefore !== undefined && typeAfter !== undefined && typeBefore !== typeAfter;
-  const texts = useMemo(() => {
-    // Quotes tell "1" from 1, and show an empty string.
-    const needsQuotes = (content: Content): boolean =>
-      content.kind === "value" &&
-      typeof content.value === "string" &&
-      (content.value.trim() === "" || (changesType && !content.value.includes("\n")));
-    return [before && textOf(before, needsQuotes(before)), textOf(after, needsQuotes(after))] as const;
-  }, [before, after, changesType]);
+  const texts = useMemo(() => textsOf(before, after, changesType), [before, after, changesType]);
+  useReportCut(change.base !== undefined && !base.data);
   const isMasked = before?.kind === "masked" || after.kind === "masked";
 
   return (

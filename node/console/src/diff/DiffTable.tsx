@@ -4,6 +4,7 @@ import { type ReactNode, useMemo, useState } from "react";
 import { ShowMore } from "../components/ShowMore";
 import { Visible } from "../components/Visible";
 import { count } from "../text";
+import { useReportCut } from "./cut";
 import { alignLines, changedWords, foldRows, type Line, type Range, type Row } from "./rows";
 
 const FIRST_ROWS = 200;
@@ -20,6 +21,7 @@ export function DiffTable({ before, after, isSplit }: Props): ReactNode {
   const [shown, setShown] = useState(FIRST_ROWS);
   const rows = useMemo(() => alignLines(before, after), [before, after]);
   const items = useMemo(() => foldRows(rows, expanded), [rows, expanded]);
+  useReportCut(shown < items.length);
 
   const body: ReactNode[] = [];
   // In one column, the added lines of a run follow all of its removed ones.
@@ -102,9 +104,9 @@ function Code({ line, kind, words }: { line?: Line; kind?: string; words: Range[
   let end = 0;
   for (const [from, to] of words) {
     parts.push(
-      <Visible key={`=${end}`} text={text.slice(end, from)} />,
+      <InOrder key={`=${end}`} text={text.slice(end, from)} />,
       <mark key={from}>
-        <Visible text={text.slice(from, to)} />
+        <InOrder text={text.slice(from, to)} />
       </mark>,
     );
     end = to;
@@ -114,8 +116,24 @@ function Code({ line, kind, words }: { line?: Line; kind?: string; words: Range[
     <td className="code" data-kind={kind}>
       <Tag>
         {parts}
-        <Visible text={text.slice(end)} />
+        <InOrder text={text.slice(end)} />
       </Tag>
     </td>
+  );
+}
+
+const RIGHT_TO_LEFT_WORD = String.raw`[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]+`;
+const RIGHT_TO_LEFT = new RegExp(`(${RIGHT_TO_LEFT_WORD}(?: ${RIGHT_TO_LEFT_WORD})*)`, "u");
+
+/** Isolates Hebrew or Arabic words, which would otherwise reverse the numbers and punctuation between them. */
+function InOrder({ text }: { text: string }): ReactNode {
+  return text.split(RIGHT_TO_LEFT).map((part, index) =>
+    index % 2 === 0 ? (
+      <Visible key={index} text={part} />
+    ) : (
+      <bdi key={index}>
+        <Visible text={part} />
+      </bdi>
+    ),
   );
 }

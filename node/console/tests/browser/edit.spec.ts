@@ -45,6 +45,27 @@ test("the editor validates while typing, offers choices and loses nothing", asyn
   expect(await node.values("/form")).toEqual({ limit: 7, region: "eu", script: "!a\r\nb", token: "hunter3" });
 });
 
+test("an invalid secret is not stored, and edits made during a submission are kept", async ({ node, open }) => {
+  const patternProperties = { "^secret": { "x-confman-sensitive": true, minLength: 10 } };
+  await node.createNamespace("/slow", { schema: { inline: JSON.stringify({ patternProperties }) } });
+  const page = await open("ada", "/edit/slow");
+  await (await addKey(page, "secret-1")).fill("hunter2");
+  await expect(region(page, "secret-1")).toContainText("A secret is not kept");
+  expect(await page.evaluate(() => JSON.stringify(sessionStorage))).not.toContain("hunter2");
+  await page.keyboard.type("-more");
+  await expect(page.getByLabel("Value of secret-1")).toHaveValue("hunter2-more");
+
+  await page.route("**/api/v1/publish-requests", async (route) => {
+    await (await addKey(page, "later")).fill("typed meanwhile");
+    await route.continue();
+  });
+  await button(page, "Submit for review").click();
+  await expectState(page, "Pending review");
+  await visit(page, "/edit/slow");
+  await expect(page.getByLabel("Value of later")).toHaveText("typed meanwhile");
+  await expect(region(page, "secret-1")).toHaveCount(0);
+});
+
 test("a dropped file is imported, promoted and found in the audit log", async ({ node, open }) => {
   for (const path of ["/app.v1", "/app.v1/staging", "/app.v1/live"]) await node.createNamespace(path);
   const page = await open("ada", "/edit/app.v1/staging");

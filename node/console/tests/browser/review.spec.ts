@@ -80,6 +80,29 @@ test("a diff folds lines, reveals hidden characters, and shows neither markup no
   expect(await page.content()).not.toMatch(/(old|new)-secret/);
 });
 
+test("a diff shows quotes, spaces and order as stored, and says when it is cut", async ({ node, open }) => {
+  await node.createNamespace("/exact");
+  await node.publish("/exact", { quotes: '""' });
+  const values = { quotes: "", space: "admin ", order: "א 100 200 ב", long: `${"a\n".repeat(250)}last` };
+  const { id } = await node.submit("/exact", values);
+  const page = await open("bob", `/requests/${id}`);
+
+  await expect(region(page, "quotes").getByRole("deletion")).toHaveText(JSON.stringify('""'));
+  await expect(region(page, "space").getByRole("insertion")).toHaveText('"admin "');
+  const leftOf = async (text: string): Promise<number> =>
+    (await page.getByText(text, { exact: true }).boundingBox())?.x ?? NaN;
+  expect(await leftOf("א")).toBeLessThan(await leftOf("ב"));
+
+  const notice = page.getByText("Part of the diff is not shown");
+  await expect(notice).toBeVisible();
+  await button(page, "Show all").click();
+  await expect(region(page, "long")).toContainText("last");
+  await expect(notice).toHaveCount(0);
+  const keys = Object.fromEntries(Array.from({ length: 31 }, (_, at) => [`k${at}`, at]));
+  await visit(page, `/requests/${(await node.submit("/exact", keys)).id}`);
+  await expect(notice).toBeVisible();
+});
+
 test("a governance change is found and approved with the keyboard", async ({ node, open }) => {
   await node.createNamespace("/governed");
   await node.call("ada", "PUT", "/namespaces/governed", {

@@ -125,6 +125,8 @@ function ValueInput({ edit, live, hint, violations, autoFocus, onChange }: Props
         autoComplete="off"
         spellCheck={false}
         autoFocus={autoFocus}
+        // It can replace the editor while somebody is typing.
+        onFocus={({ target }) => target.setSelectionRange(text.length, text.length)}
         value={text}
         onChange={(event) => onChange({ text: event.target.value })}
       />

@@ -26,6 +26,7 @@ import {
   NOTHING_UNSENT,
   useUnsent,
   withEdits,
+  withoutSent,
 } from "../../edits";
 import { pointerTokens } from "../../paths";
 import { count, includesIgnoringCase } from "../../text";
@@ -112,6 +113,7 @@ function Editor({ namespace, live, hints }: EditorProps): ReactNode {
     if (edits.some(isExposed)) setEdits((all) => all.map((it) => (isExposed(it) ? { ...it, isSecret: true } : it)));
   });
   useEffect(() => maskSecrets(secretKeys(dryRun.data)), [dryRun.data]);
+  useEffect(() => maskSecrets(refusedSecrets(dryRun.error)), [dryRun.error]);
 
   const isPreview = parameters.get("tab") === "preview";
   const matching = edits.filter(({ key }) => includesIgnoringCase(key, search));
@@ -196,7 +198,7 @@ function Editor({ namespace, live, hints }: EditorProps): ReactNode {
             isBehind={settled !== submission}
             reason={reason}
             onReasonChange={(text) => update((current) => ({ ...current, reason: text }))}
-            onSubmitted={() => update(() => NOTHING_UNSENT)}
+            onSubmitted={({ changes = [] }) => update((current) => withoutSent(current, changes))}
           />
           {unfinished.length > 0 && <p className="muted small">Finish first: {unfinished.slice(0, 5).join(", ")}</p>}
         </aside>
@@ -204,6 +206,13 @@ function Editor({ namespace, live, hints }: EditorProps): ReactNode {
       {file && <ImportDialog key={file.name} file={file} onImport={addImported} onClose={() => setFile(null)} />}
     </div>
   );
+}
+
+/** A refused dry run marks no key as sensitive, but its violations withhold the values of those that are. */
+function refusedSecrets(error: unknown): Set<string> {
+  const violations = (error instanceof ApiError && error.problem.violations) || [];
+  const hidden = violations.filter(({ message }) => message.endsWith("the value is hidden"));
+  return new Set(hidden.flatMap(({ pointer }) => pointerTokens(pointer).slice(0, 1)));
 }
 
 /** Takes a file dropped anywhere in the window. True while one is held over it. */

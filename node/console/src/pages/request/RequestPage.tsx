@@ -1,6 +1,6 @@
 import { Button } from "@mantine/core";
 import { HistoryIcon } from "@primer/octicons-react";
-import { type ReactNode, useMemo } from "react";
+import { type ReactNode, useMemo, useReducer } from "react";
 import { Link } from "wouter";
 
 import { hasStatus } from "../../api/client";
@@ -15,6 +15,7 @@ import { Time } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
 import { ChangeList } from "../../diff/ChangeList";
 import { changesOf } from "../../diff/changes";
+import { CutContext } from "../../diff/cut";
 import { count, shortDigest } from "../../text";
 import { urls } from "../../urls";
 import { FollowUp } from "./FollowUp";
@@ -40,6 +41,8 @@ export function RequestPage({ id }: { id: string }): ReactNode {
 function Request({ request }: { request: PublishRequest }): ReactNode {
   const { id, namespace, reason, review, governance, object, resubmits, state } = request;
   const changes = useMemo(() => changesOf(request), [request]);
+  const [cuts, addCuts] = useReducer((sum: number, by: number) => sum + by, 0);
+  const owner = object ?? governance?.settings?.claim;
   const title = titleOf({ ...request, keys: changes.length });
   const unchanged = request.changes?.filter((change) => change.unchanged).length ?? 0;
   const submittedAt = request.steps[0]?.at;
@@ -84,22 +87,24 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
             </section>
           )}
           <Notices request={request} />
-          <ChangeList
-            changes={changes}
-            heading={governance ? "Governance change" : count(changes.length, "changed key")}
-            actions={({ key }) =>
-              !governance && (
-                <Link className="small quiet" href={urls.history(namespace, key)} aria-label={`History of ${key}`}>
-                  <HistoryIcon /> History
-                </Link>
-              )
-            }
-          />
+          <CutContext value={addCuts}>
+            <ChangeList
+              changes={changes}
+              heading={governance ? "Governance change" : count(changes.length, "changed key")}
+              actions={({ key }) =>
+                !governance && (
+                  <Link className="small quiet" href={urls.history(namespace, key)} aria-label={`History of ${key}`}>
+                    <HistoryIcon /> History
+                  </Link>
+                )
+              }
+            />
+          </CutContext>
           {unchanged > 0 && <p className="muted">{count(unchanged, "other key")} already had the requested value.</p>}
           <Timeline request={request} />
         </div>
         <aside className="sidebar" id="review" aria-label="Review">
-          <ReviewForm request={request} />
+          <ReviewForm request={request} isCut={cuts > 0} />
           <Reviewers request={request} />
           {review?.impact && <Impact namespace={namespace} impact={review.impact} />}
           <section className="side-section">
@@ -107,7 +112,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
             <Facts
               facts={[
                 ["Digest", <code title={request.digest}>{shortDigest(request.digest)}</code>],
-                ["Object", object && `${object.kubernetesNamespace}/${object.name}`],
+                ["Object", owner && `${owner.kubernetesNamespace}/${owner.name}`],
                 ["Co-authors", coauthors.length > 0 && coauthors.map((name) => <Principal key={name} name={name} />)],
                 ["Resubmits", resubmits && <Link href={urls.request(resubmits)}>{resubmits}</Link>],
                 ["Audit", <Link href={urls.audit({ namespace, request: id })}>Events of this request</Link>],

@@ -1,5 +1,5 @@
 import { Button, Textarea } from "@mantine/core";
-import { useSessionStorage } from "@mantine/hooks";
+import { useDebouncedValue, useSessionStorage } from "@mantine/hooks";
 import { CheckIcon } from "@primer/octicons-react";
 import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
@@ -14,8 +14,11 @@ import { isOpen } from "../../components/RequestState";
 import { ErrorAlert, Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
 
+/** A click that was aimed at Approve must not land on Publish. */
+const BUTTON_CHANGE_MS = 1000;
+
 /** The node says which actions it would refuse this login, and why. Nothing is decided here. */
-export function ReviewForm({ request }: { request: PublishRequest }): ReactNode {
+export function ReviewForm({ request, isCut }: { request: PublishRequest; isCut: boolean }): ReactNode {
   const { config, me } = useLogin();
   const workflow = useNamespace(request.namespace)?.effective?.workflow;
   const [comment, setComment] = useSessionStorage({
@@ -30,14 +33,16 @@ export function ReviewForm({ request }: { request: PublishRequest }): ReactNode 
       await queryClient.invalidateQueries({ queryKey: ["workflow"] });
     },
   });
+  const main = request.state === "Approved" ? "publish" : "approve";
+  const [settled] = useDebouncedValue(main, BUTTON_CHANGE_MS);
   if (!isOpen(request.state)) return <ErrorAlert error={decision.error} />;
 
   const refusalOf = (action: ReviewAction): Refusal | undefined => {
     const refusal = request.review?.refusals?.[action] ?? undefined;
-    // The plugin sends these through the API server.
-    return config.mode === "kubectl" && refusal?.code === "channelClosed" ? undefined : refusal;
+    // The plugin sends these through the API server, if the request has an object there.
+    const hasChannel = config.mode === "kubectl" && kubectlReview(request, action) !== undefined;
+    return hasChannel && refusal?.code === "channelClosed" ? undefined : refusal;
   };
-  const main = request.state === "Approved" ? "publish" : "approve";
   const refusal = refusalOf(main);
   const hasApproved = main === "approve" && request.review?.approvalsCounted.includes(me.principal) === true;
   const waitsForOthers =
@@ -53,6 +58,11 @@ export function ReviewForm({ request }: { request: PublishRequest }): ReactNode 
     <section className="stack side-section" aria-label="Your review">
       <h2>Your review</h2>
       {refusal && <Refused request={request} action={main} refusal={refusal} />}
+      {isCut && !refusal && (
+        <Notice tone="warning" title="Part of the diff is not shown">
+          <p>Your review also covers the keys and lines that you have not loaded.</p>
+        </Notice>
+      )}
       {hasApproved && <Notice tone="success">You have approved this.</Notice>}
       {(!refusal || canReject || canWithdraw) && (
         <Textarea
@@ -67,7 +77,11 @@ export function ReviewForm({ request }: { request: PublishRequest }): ReactNode 
       )}
       <ErrorAlert error={decision.error} />
       <div className="row fill">
-        <Button className="go" leftSection={<CheckIcon />} {...button(main, Boolean(refusal ?? waitsForOthers))}>
+        <Button
+          className="go"
+          leftSection={<CheckIcon />}
+          {...button(main, Boolean(refusal ?? waitsForOthers) || settled !== main)}
+        >
           {main === "publish" ? "Publish" : "Approve"}
         </Button>
         {canReject && (
