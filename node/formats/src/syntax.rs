@@ -1,5 +1,7 @@
 //! The parsers of JSON, YAML and TOML, and their errors in one form.
 
+use std::collections::BTreeSet;
+
 use granit_parser::{Event, Parser, Span};
 use jsonc_parser::tokens::Token;
 use jsonc_parser::{CollectOptions, ParseOptions, Scanner, ScannerOptions};
@@ -37,11 +39,39 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
         Some(Format::Json) => json(text)?
             .map(drop)
             .ok_or_else(|| SyntaxError::new(1, "there is no JSON value")),
-        Some(Format::Yaml) => yaml(text).try_for_each(|event| event.map(drop)),
+        Some(Format::Yaml) => check_yaml(text),
         Some(Format::Toml) => toml(text).map(drop),
         Some(Format::Dotenv | Format::Properties | Format::Ini | Format::Consul | Format::ConfigMap | Format::Raw)
         | None => Ok(()),
     }
+}
+
+/// Parses `text`, and refuses a key that a mapping has twice, as YAML does.
+fn check_yaml(text: &str) -> Result<(), SyntaxError> {
+    // For each open collection, if it is a mapping: its keys, and whether a key comes next.
+    let mut open: Vec<Option<(BTreeSet<String>, bool)>> = Vec::new();
+    for event in yaml(text) {
+        let (event, span) = event?;
+        if !event.is_node() {
+            if matches!(event, Event::MappingEnd | Event::SequenceEnd) {
+                open.pop();
+            }
+            continue;
+        }
+        if let Some(Some((keys, is_key))) = open.last_mut() {
+            let key = event.scalar().filter(|(key, _)| *is_key && *key != "<<");
+            if key.is_some_and(|(key, _)| !keys.insert(key.to_owned())) {
+                return Err(SyntaxError::new(span.start.line(), "a mapping has this key twice"));
+            }
+            *is_key = !*is_key;
+        }
+        if matches!(event, Event::MappingStart(..)) {
+            open.push(Some((BTreeSet::new(), true)));
+        } else if matches!(event, Event::SequenceStart(..)) {
+            open.push(None);
+        }
+    }
+    Ok(())
 }
 
 /// The value of JSON with comments and trailing commas; none if there are only comments.
@@ -142,6 +172,7 @@ mod tests {
         for (name, text) in [
             ("app.yaml", "a: !Ref b\n---\nc: &c [1]\nd: *c\n"),
             ("app.yml", ""),
+            ("app.yml", "a: {a: a, b: [a, a]}\nb: a\nc:\n- a:\n- a: 2\n---\na: 1\n"),
             ("APP.JSON", "\u{feff}// limits\n{\"a\": [1,],}"),
             ("app.toml", "[a]\nb = 1979-05-27\n"),
             ("app.conf", "{"),
@@ -157,6 +188,7 @@ mod tests {
             ("app.yaml", "a: 1\nb: c: d\n", 2),
             ("app.yaml", "a: 1\n---\nb: *c\n", 3),
             ("app.json", "{\r\n\"a\": 1\r\n\"b\": 2}", 2),
+            ("app.yaml", "a: {b: [1]}\nc:\na: 2\n", 3),
             ("app.json", "", 1),
             ("app.toml", "a = 1\na = 2\n", 2),
         ] {

@@ -17,7 +17,8 @@ fn place(pointer: &str) -> String {
     if pointer.is_empty() {
         String::new()
     } else {
-        format!(" at {pointer}")
+        let shown = &pointer[..pointer.floor_char_boundary(1_024)];
+        format!(" at {shown}{}", if shown.len() < pointer.len() { "…" } else { "" })
     }
 }
 
