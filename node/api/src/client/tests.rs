@@ -172,6 +172,7 @@ async fn call(client: &Client, id: RouteId) -> bool {
         RouteId::TakeSnapshot => drop(client.take_snapshot().await),
         RouteId::TakeBackup => drop(client.take_backup().await),
         RouteId::ListBackups => drop(client.backups().await),
+        RouteId::Parse => drop(client.parse(b"A=1".to_vec(), &[("fileName", ".env")]).await),
         RouteId::Whoami => drop(client.whoami().await),
         RouteId::OpenApi => drop(client.openapi().await),
         RouteId::Health => drop(client.health().await),

@@ -4,8 +4,11 @@ use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
 use reqwest::Method;
 
+use super::query::Query;
+use super::transport::Call;
 use super::{Client, ClientError};
 use crate::change_set::ChangeSetBody;
+use crate::parse::ParsedView;
 use crate::publish_request::{DecisionBody, OpenRequestBody, PublishRequestView};
 
 impl Client {
@@ -24,6 +27,20 @@ impl Client {
     /// Validates a change set and returns the request that it would open, with its diff and impact.
     pub async fn plan_change_set(&self, body: &ChangeSetBody) -> Result<PublishRequestView, ClientError> {
         let call = self.write_json(Method::POST, "/api/v1/publish-requests?dryRun=true".to_owned(), body)?;
+        self.change(&call).await
+    }
+
+    /// Parses a configuration file into changes, and stores nothing. `options` are the route's query parameters, such as
+    /// `fileName` and `flatten`.
+    pub async fn parse(&self, file: Vec<u8>, options: &[(&'static str, &str)]) -> Result<ParsedView, ClientError> {
+        let query = options
+            .iter()
+            .fold(Query::default(), |query, (name, value)| query.with(name, Some(value)));
+        let call = Call {
+            media_type: "application/octet-stream",
+            body: Some(file),
+            ..self.write(Method::POST, query.behind("/api/v1/parse"))
+        };
         self.change(&call).await
     }
 
