@@ -52,6 +52,7 @@ test: ## Run every test: units, storage, nodes over sockets, operator against a 
 .PHONY: test-long
 test-long: prepare build ## Run the long forms: tests named long_…, more simulation seeds, damaged volumes and generated requests
 	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_
+	@$(STEP) "doc tests" cargo test --workspace --locked --no-fail-fast --doc
 	@$(MAKE) sim SEEDS=$(or $(SEEDS),1000)
 	@$(MAKE) damage FLIPS=$(or $(FLIPS),1000)
 	@$(MAKE) schemathesis
