@@ -13,7 +13,7 @@ use crate::failure::{Failure, Kind};
 use crate::output::tell;
 
 /// How long the browser has to open the launch path. Without a browser, it would stay valid for the whole run.
-const LAUNCH_WITHIN: Duration = Duration::from_secs(60);
+const LAUNCH_WITHIN: Duration = Duration::from_mins(1);
 
 /// The secrets of one run.
 pub(super) struct Guard {
