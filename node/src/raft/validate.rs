@@ -9,12 +9,13 @@ mod warnings;
 
 use std::sync::Arc;
 
+use confman_core::apply::dry_run;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
-use confman_core::outcome::Rejection;
+use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
-use confman_core::proposal::Command;
+use confman_core::proposal::{Command, Proposal};
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
@@ -29,6 +30,7 @@ pub use self::schemas::{compile_with_references, own_text};
 use self::spec::refuse_plain;
 pub use self::warnings::{MayRead, layout};
 use crate::secrets::{Place, SecretError, Secrets};
+use crate::time::now;
 
 /// Compiled schemas that are kept.
 const CACHED_SCHEMAS: usize = 1_024;
@@ -100,6 +102,26 @@ impl Judge {
     /// Position of the state that is judged by; zeros before the first entry.
     pub fn applied(&self) -> LogPosition {
         self.state.applied().unwrap_or(LogPosition { term: 0, index: 0 })
+    }
+
+    /// What `command` would come to as the next log entry. Nothing is kept.
+    pub(crate) fn dry_run(
+        &self,
+        view: &SnapshotView<'_>,
+        command: Command,
+    ) -> Result<Result<Outcome, Rejection>, ReadError> {
+        let applied = self.applied();
+        let at = LogPosition {
+            index: applied.index + 1,
+            ..applied
+        };
+        let proposal = Proposal {
+            proposed_at: now(),
+            trace_id: None,
+            idempotency: None,
+            command,
+        };
+        dry_run(view, at, &proposal)
     }
 
     /// The sealing keys.

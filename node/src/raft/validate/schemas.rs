@@ -3,19 +3,16 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use confman_core::apply::dry_run;
 use confman_core::digest::Digest;
-use confman_core::ids::LogPosition;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
 use confman_core::outcome::Rejection;
-use confman_core::proposal::{Command, DeclareNamespace, Proposal, PutNamespace};
+use confman_core::proposal::{Command, DeclareNamespace, PutNamespace};
 use confman_core::schema_text::{referenced, references};
 use confman_core::state::StateView as _;
 use confman_schema::{CompiledSchema, SchemaCache};
 use confman_store::{ReadError, SnapshotView};
 
 use super::{Judge, JudgeError};
-use crate::time::now;
 
 impl Judge {
     /// The schema in `text`, compiled once.
@@ -50,18 +47,7 @@ impl Judge {
         let compiled = self.compiled(view, text);
         if matches!(compiled, Err(JudgeError::Refused(_))) && !references(text).is_empty() {
             // The compiler's message describes stored schemas. Whoever may not read them gets the refusal of the rules.
-            let applied = self.applied();
-            let at = LogPosition {
-                index: applied.index + 1,
-                ..applied
-            };
-            let proposal = Proposal {
-                proposed_at: now(),
-                trace_id: None,
-                idempotency: None,
-                command: command.clone(),
-            };
-            dry_run(view, at, &proposal)??;
+            self.dry_run(view, command.clone())??;
             // At version 1 the rules do not check who may read them.
             let version = self.state.cluster_version();
             if version < 2 {

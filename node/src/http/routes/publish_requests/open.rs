@@ -6,10 +6,9 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::OpenRequestBody;
 use confman_core::access::Action;
-use confman_core::apply::dry_run;
-use confman_core::ids::{LogPosition, NamespacePath, RequestId};
+use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::outcome::Outcome;
-use confman_core::proposal::{Command, OpenRequest, Proposal};
+use confman_core::proposal::{Command, OpenRequest};
 use confman_core::publish_request::{KeyChange, Operation, RequestSpec};
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueError};
@@ -25,7 +24,6 @@ use crate::http::extract::call::{Call, storage_problem};
 use crate::http::response::reply;
 use crate::http::{App, off_thread};
 use crate::raft::validate::JudgeError;
-use crate::time::now;
 
 /// Opens a publish request.
 pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
@@ -76,18 +74,7 @@ async fn plan(app: &App, call: &Call, mut command: Command) -> Result<Response<B
     let (judge, state) = (app.judge.clone(), app.reader.state().clone());
     let outcome = off_thread(move || {
         judge.prepare(&mut command)?;
-        let applied = judge.applied();
-        let at = LogPosition {
-            index: applied.index + 1,
-            ..applied
-        };
-        let proposal = Proposal {
-            proposed_at: now(),
-            trace_id: None,
-            idempotency: None,
-            command,
-        };
-        Ok::<_, JudgeError>(state.read(|view| dry_run(view, at, &proposal))??)
+        Ok::<_, JudgeError>(state.read(|view| judge.dry_run(view, command))??)
     });
     let outcome = outcome.await?.map_err(|error| match error {
         JudgeError::Refused(rejection) => Problem::from_rejection(rejection),
