@@ -40,7 +40,7 @@ pub(crate) struct Files {
     /// Join nested names, subdirectories and Consul folders with this separator, such as . or : or __
     #[arg(long, value_name = "SEPARATOR", value_parser = options::separator, help_heading = READING)]
     flatten: Option<String>,
-    /// Keep arrays whole (default), or flatten them as routes[0].id or as Routes:0:Id.
+    /// Keep arrays whole (default), or flatten them as `routes[0].id` or as `Routes:0:Id`.
     #[arg(long, value_parser = choice::<Arrays>(), requires = "flatten", help_heading = READING)]
     arrays: Option<Arrays>,
     /// The documents to read, from 1. Later ones override earlier ones.
