@@ -39,7 +39,7 @@ pub(super) struct Costs {
 }
 
 impl Costs {
-    /// Of a surveyed schema whose subschemas are in the order of [`super::graph::leaves_first`].
+    /// Of a surveyed schema whose subschemas are listed in `leaves_first`, each before those that apply it.
     pub(super) fn of(survey: &Survey<'_>, leaves_first: &[usize]) -> Self {
         // Of each subschema and all that it applies to the same value, with every reference expanded: the edges, and the
         // steps of `patternProperties`.
