@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::publish_request::{NamespaceRef, RequestedBy, Warning};
+use crate::rollout::Delivery;
 use crate::schema;
 use crate::validation::byte_limit;
 
@@ -111,6 +112,10 @@ pub struct ConfigSetStatus {
     /// The keys whose live value was changed outside this `ConfigSet`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drifted_keys: Vec<String>,
+    /// How far the change has come in each workload, where the namespace has rollouts. The `Delivered` condition sums
+    /// it up.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub delivery: Vec<Delivery>,
     /// The warnings of the request for the last edit.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]

@@ -16,6 +16,7 @@ mod operation;
 mod projection;
 mod publish_request;
 mod requests;
+mod rollout;
 mod schema;
 mod tls;
 mod validation;
@@ -48,6 +49,10 @@ pub use publish_request::{
     RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Violation, Warning,
 };
 pub use requests::Requests;
+pub use rollout::{
+    Delivery, DeliveryState, Rollout, RolloutStage, RolloutStatus, StageStatus, WorkloadKind, WorkloadRef,
+    WorkloadStatus,
+};
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
 pub use validation::validate;
 pub use webhook::{Webhook, WebhookEvent, WebhookFormat, WebhookSecretRef};
@@ -76,6 +81,15 @@ pub const PROJECTION_DIGEST: &str = "confman.io/digest";
 
 /// Annotation of a projection: log index that its files are as new as.
 pub const PROJECTION_REVISION: &str = "confman.io/revision";
+
+/// Annotation of a workload: name of the `ConfigNamespace` whose rollouts may restart it.
+pub const ROLLOUT_OPT_IN: &str = "confman.io/rollout";
+
+/// Annotation of a pod template, by which a rollout restarts its workload: log index and digest of the content.
+pub const ROLLOUT_RESTART: &str = "confman.io/config-revision";
+
+/// Condition of a `PublishRequest`, `ConfigSet` or `ConfigNamespace` with rollouts: the workloads run its values.
+pub const DELIVERED: &str = "Delivered";
 
 /// Written as that annotation it asks admission for a fresh stamp, in the name of whoever writes it.
 pub const STAMP_AGAIN: &str = "again";

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::projection::Projection;
 use crate::publish_request::{RefusedReview, Review};
+use crate::rollout::RolloutStatus;
 use crate::schema;
 use crate::validation::object_name;
 use crate::webhook::Webhook;
@@ -163,8 +164,8 @@ pub struct ConfigNamespaceStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `SchemaValid`,
-    /// `RotationDue` and `WebhooksReady`.
+    /// `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `Delivered`,
+    /// `SchemaValid`, `RotationDue` and `WebhooksReady`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -186,6 +187,10 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub projections: Vec<Projection>,
+    /// The progress of each projection that has a `rollout`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub rollouts: Vec<RolloutStatus>,
     /// A change that loosens governance and awaits approval. The previous settings stay in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance: Option<PendingGovernance>,

@@ -4,6 +4,8 @@ use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::rollout::Rollout;
+
 /// A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
@@ -31,6 +33,11 @@ pub struct Projection {
     /// See [`DotenvDialect`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dialect: Option<DotenvDialect>,
+    /// Restarts workloads in stages when the values change; see `docs/guides/rollouts.md`. Default: nothing is
+    /// restarted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
+    pub rollout: Option<Rollout>,
 }
 
 /// The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.

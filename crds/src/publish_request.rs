@@ -8,6 +8,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::rollout::Delivery;
 use crate::schema;
 use crate::validation::{byte_limit, object_name};
 
@@ -318,6 +319,10 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
     pub warnings: Vec<Warning>,
+    /// How far the change has come in each workload, where the namespace has rollouts. The `Delivered` condition sums
+    /// it up.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub delivery: Vec<Delivery>,
     /// The request's history with Raft log positions, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]

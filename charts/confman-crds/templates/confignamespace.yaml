@@ -175,6 +175,81 @@ spec:
                       - dotenv
                       - properties
                       type: string
+                    rollout:
+                      description: |-
+                        Restarts workloads in stages when the values change; see `docs/guides/rollouts.md`. Default: nothing is
+                        restarted.
+                      nullable: true
+                      properties:
+                        stages:
+                          description: 'The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.'
+                          items:
+                            description: Workloads that get a change together, from a `ConfigMap` of their own.
+                            properties:
+                              configMapName:
+                                description: |-
+                                  The `ConfigMap` that these workloads use. Default: the projection's `configMapName` for the last stage, and
+                                  `CONFIGMAPNAME-STAGE` for the others.
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                type: string
+                              deadline:
+                                description: 'How long a workload may be unready before the stage fails. Default: `10m`.'
+                                maxLength: 32
+                                nullable: true
+                                pattern: ^([0-9]+[dhms])+$
+                                type: string
+                              name:
+                                description: Name of the stage, such as `canary`.
+                                maxLength: 63
+                                minLength: 1
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                                type: string
+                              soak:
+                                description: 'How long the restarted pods must run before the stage passes, such as `5m`. Default: `30s`.'
+                                maxLength: 32
+                                nullable: true
+                                pattern: ^([0-9]+[dhms])+$
+                                type: string
+                              workloads:
+                                description: |-
+                                  The workloads to restart: 1 to 16. Each opts in with the annotation `confman.io/rollout`, set to the name of
+                                  this `ConfigNamespace`.
+                                items:
+                                  description: A workload in the same Kubernetes namespace.
+                                  properties:
+                                    kind:
+                                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      enum:
+                                      - Deployment
+                                      - StatefulSet
+                                      - DaemonSet
+                                      type: string
+                                    name:
+                                      description: Name of the workload.
+                                      maxLength: 253
+                                      minLength: 1
+                                      pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                                      type: string
+                                  required:
+                                  - kind
+                                  - name
+                                  type: object
+                                maxItems: 16
+                                minItems: 1
+                                type: array
+                            required:
+                            - name
+                            - workloads
+                            type: object
+                          maxItems: 8
+                          minItems: 1
+                          type: array
+                      required:
+                      - stages
+                      type: object
                   required:
                   - configMapName
                   - format
@@ -453,8 +528,8 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `SchemaValid`,
-                  `RotationDue` and `WebhooksReady`.
+                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `Delivered`,
+                  `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -594,6 +669,81 @@ spec:
                       - dotenv
                       - properties
                       type: string
+                    rollout:
+                      description: |-
+                        Restarts workloads in stages when the values change; see `docs/guides/rollouts.md`. Default: nothing is
+                        restarted.
+                      nullable: true
+                      properties:
+                        stages:
+                          description: 'The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.'
+                          items:
+                            description: Workloads that get a change together, from a `ConfigMap` of their own.
+                            properties:
+                              configMapName:
+                                description: |-
+                                  The `ConfigMap` that these workloads use. Default: the projection's `configMapName` for the last stage, and
+                                  `CONFIGMAPNAME-STAGE` for the others.
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                                type: string
+                              deadline:
+                                description: 'How long a workload may be unready before the stage fails. Default: `10m`.'
+                                maxLength: 32
+                                nullable: true
+                                pattern: ^([0-9]+[dhms])+$
+                                type: string
+                              name:
+                                description: Name of the stage, such as `canary`.
+                                maxLength: 63
+                                minLength: 1
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                                type: string
+                              soak:
+                                description: 'How long the restarted pods must run before the stage passes, such as `5m`. Default: `30s`.'
+                                maxLength: 32
+                                nullable: true
+                                pattern: ^([0-9]+[dhms])+$
+                                type: string
+                              workloads:
+                                description: |-
+                                  The workloads to restart: 1 to 16. Each opts in with the annotation `confman.io/rollout`, set to the name of
+                                  this `ConfigNamespace`.
+                                items:
+                                  description: A workload in the same Kubernetes namespace.
+                                  properties:
+                                    kind:
+                                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      enum:
+                                      - Deployment
+                                      - StatefulSet
+                                      - DaemonSet
+                                      type: string
+                                    name:
+                                      description: Name of the workload.
+                                      maxLength: 253
+                                      minLength: 1
+                                      pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                                      type: string
+                                  required:
+                                  - kind
+                                  - name
+                                  type: object
+                                maxItems: 16
+                                minItems: 1
+                                type: array
+                            required:
+                            - name
+                            - workloads
+                            type: object
+                          maxItems: 8
+                          minItems: 1
+                          type: array
+                      required:
+                      - stages
+                      type: object
                   required:
                   - configMapName
                   - format
@@ -742,6 +892,144 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              rollouts:
+                description: The progress of each projection that has a `rollout`.
+                items:
+                  description: The progress of one projection's rollout. The operator resumes from it after a restart.
+                  properties:
+                    changes:
+                      description: Log indexes of the newest changes in this rollout. A publish that replaces one of them does not wait.
+                      items:
+                        format: int64
+                        type: integer
+                      type: array
+                    configMapName:
+                      description: The `configMapName` of the projection.
+                      type: string
+                    digest:
+                      description: Digest of the content that is rolled out.
+                      type: string
+                    firstRevision:
+                      description: Log index at which the rollout was configured. Earlier changes restarted nothing.
+                      format: int64
+                      type: integer
+                    revision:
+                      description: Log index of that content.
+                      format: int64
+                      type: integer
+                    stages:
+                      description: The stages, in order.
+                      items:
+                        description: The progress of one stage.
+                        properties:
+                          configMapName:
+                            description: Name of its `ConfigMap`.
+                            type: string
+                          deliveredRevision:
+                            description: Log index of the last content that passed this stage.
+                            format: int64
+                            type: integer
+                          digest:
+                            description: Digest of the content of that `ConfigMap`.
+                            type: string
+                          failedRevision:
+                            description: Log index of the last content that failed here, until the stage passes again.
+                            format: int64
+                            nullable: true
+                            type: integer
+                          failure:
+                            description: Why the stage has failed.
+                            nullable: true
+                            type: string
+                          name:
+                            description: Name of the stage.
+                            type: string
+                          pendingUndos:
+                            description: IDs of the publish requests that are still to be undone for that failure.
+                            items:
+                              type: string
+                            type: array
+                          restart:
+                            description: Value of the pod template annotation `confman.io/config-revision`, until the stage passes.
+                            nullable: true
+                            type: string
+                          revision:
+                            description: Log index of that content.
+                            format: int64
+                            type: integer
+                          soakingSince:
+                            description: When all workloads were first ready. The soak counts from here.
+                            nullable: true
+                            type: string
+                          unreadySince:
+                            description: Since when a restarted workload has been unready. The deadline counts from here.
+                            nullable: true
+                            type: string
+                          workloads:
+                            description: Its workloads.
+                            items:
+                              description: The progress of one workload towards the content of its stage.
+                              properties:
+                                desired:
+                                  description: Number of pods that the workload should have.
+                                  format: int32
+                                  type: integer
+                                kind:
+                                  description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                                  enum:
+                                  - Deployment
+                                  - StatefulSet
+                                  - DaemonSet
+                                  type: string
+                                message:
+                                  description: Which pod is stuck and why, or what blocks the workload.
+                                  nullable: true
+                                  type: string
+                                name:
+                                  description: Name of the workload.
+                                  type: string
+                                state:
+                                  description: '`Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                                  enum:
+                                  - Waiting
+                                  - RollingOut
+                                  - Soaking
+                                  - Delivered
+                                  - Failed
+                                  type: string
+                                updated:
+                                  description: Number of pods that have the content.
+                                  format: int32
+                                  type: integer
+                                wasHealthy:
+                                  description: Whether it was healthy before the restart. Only then does its failure undo a change.
+                                  type: boolean
+                              required:
+                              - desired
+                              - kind
+                              - name
+                              - state
+                              - updated
+                              type: object
+                            type: array
+                        required:
+                        - configMapName
+                        - deliveredRevision
+                        - digest
+                        - name
+                        - revision
+                        - workloads
+                        type: object
+                      type: array
+                  required:
+                  - configMapName
+                  - digest
+                  - firstRevision
+                  - revision
+                  - stages
+                  type: object
+                maxItems: 16
+                type: array
               signedGovernanceStamp:
                 description: |-
                   Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its

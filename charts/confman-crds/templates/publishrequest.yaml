@@ -359,6 +359,56 @@ spec:
                 format: int32
                 nullable: true
                 type: integer
+              delivery:
+                description: |-
+                  How far the change has come in each workload, where the namespace has rollouts. The `Delivered` condition sums
+                  it up.
+                items:
+                  description: How far a change has come in one workload.
+                  properties:
+                    desired:
+                      description: Number of pods that the workload should have.
+                      format: int32
+                      type: integer
+                    kind:
+                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                      enum:
+                      - Deployment
+                      - StatefulSet
+                      - DaemonSet
+                      type: string
+                    message:
+                      description: Which pod is stuck and why, or what blocks the workload.
+                      nullable: true
+                      type: string
+                    name:
+                      description: Name of the workload.
+                      type: string
+                    stage:
+                      description: Name of the stage.
+                      type: string
+                    state:
+                      description: '`Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                      enum:
+                      - Waiting
+                      - RollingOut
+                      - Soaking
+                      - Delivered
+                      - Failed
+                      type: string
+                    updated:
+                      description: Number of pods that have the change.
+                      format: int32
+                      type: integer
+                  required:
+                  - desired
+                  - kind
+                  - name
+                  - stage
+                  - state
+                  - updated
+                  type: object
+                type: array
               diff:
                 description: |-
                   The change as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are masked. Truncated at
