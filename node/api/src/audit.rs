@@ -266,4 +266,7 @@ pub struct AuditWorkflowSchema {
     set_size: Option<u32>,
     /// Which of those keys this event publishes, from 1.
     set_position: Option<u32>,
+    /// The request's `undoWindow`, `autoUndo` and `publishAt`.
+    #[schema(value_type = Option<Object>)]
+    terms: Option<()>,
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_core::digest::Digest;
-use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use confman_core::ids::{ConfigKey, NamespacePath, Period, RequestId, Timestamp};
 use confman_core::publish_request::{Operation, RequestedChange};
 use confman_core::value::{ConfigValue, ValueType};
 use garde::Validate;
@@ -42,6 +42,18 @@ pub struct ChangeSetBody {
     /// Subjects that it is made on behalf of; they may not approve it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub on_behalf_of: BTreeSet<String>,
+    /// How long after publication its requester or any publisher may undo it alone, such as `1h`. `0s` opts out of the
+    /// namespace's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
+    pub undo_window: Option<Period>,
+    /// Lets the operator undo it within that window if its rollout fails.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub auto_undo: bool,
+    /// Once approved, it is published at this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub publish_at: Option<Timestamp>,
 }
 
 impl ChangeSetBody {
@@ -55,6 +67,9 @@ impl ChangeSetBody {
             reason: None,
             resubmits: None,
             on_behalf_of: BTreeSet::new(),
+            undo_window: None,
+            auto_undo: false,
+            publish_at: None,
         }
     }
 }

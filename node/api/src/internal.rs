@@ -19,6 +19,7 @@
 //! | `GET /internal/v1/namespaces` | → [`Items<ConfigNamespace>`], linearizable |
 //! | `GET /internal/v1/namespace-standing?namespace=PATH` | → [`NamespaceStanding`](crate::projection::NamespaceStanding), linearizable |
 //! | `GET /internal/v1/projection?namespace=PATH&format=F&effective=B` | → [`Projection`](crate::projection::Projection), linearizable |
+//! | `GET /internal/v1/publications?namespace=PATH&effective=B&after=N&upTo=N` | → [`Items`] of [`Publication`](crate::projection::Publication), linearizable |
 //! | `POST /internal/v1/compare` | [`CompareValues`](crate::projection::CompareValues) → [`Compared`](crate::projection::Compared), linearizable |
 //! | `GET /internal/v1/watch` | → every change of the cluster as `GET /api/v1/watch` tells it, without values |
 //! | `POST /internal/v1/namespaces:release` | [`ReleaseNamespace`] → [`Recorded<Outcome>`] |
@@ -27,6 +28,7 @@
 //! | `GET /internal/v1/publish-requests/{id}` | → [`PublishRequestView`] with its review, without its value, linearizable; 404 |
 //! | `POST /internal/v1/publish-requests/{id}:review` | [`ReviewRequest`] with the decision in the stamp → [`Recorded<Outcome>`] |
 //! | `POST /internal/v1/publish-requests/{id}:withdraw` | [`WithdrawRequest`] → [`Recorded<Outcome>`] |
+//! | `POST /internal/v1/publish-requests/{id}:undo` | [`FailedRollout`] → [`Recorded<Outcome>`] |
 //!
 //! A refusal is a problem (RFC 9457) whose member `rejection` is the [`Rejection`] as JSON.
 
@@ -46,8 +48,8 @@ pub use confman_core::identity::{Identity, Preset, aws_session_user, glob_matche
 pub use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceSettings};
 pub use confman_core::outcome::{Outcome, Rejection};
 pub use confman_core::proposal::{
-    DeclareNamespace, GovernCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, Review as ReviewOf,
-    ReviewRequest, SubmitRequest, WithdrawCause, WithdrawRequest,
+    DeclareNamespace, FailedRollout, GovernCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey,
+    Review as ReviewOf, ReviewRequest, SubmitRequest, WithdrawCause, WithdrawRequest,
 };
 pub use confman_core::publish_request::{
     Decision, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step, StepKind, Subject,

@@ -4,11 +4,12 @@ pub mod settings;
 
 use std::sync::Arc;
 
-use self::settings::{NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
+use self::settings::{FreezeSchema, NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
+use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{
-    Claim, ConfigNamespace, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow, each, effective_channels,
-    effective_workflow, inherited,
+    Claim, ConfigNamespace, Freeze, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow, each,
+    effective_channels, effective_workflow, inherited,
 };
 use confman_core::principal::Principal;
 use garde::Validate;
@@ -62,11 +63,33 @@ pub struct EffectiveSettingsView {
     /// The ancestors whose values, roles and schemas it inherits, nearest first.
     #[schema(value_type = Vec<String>)]
     pub inherits_from: Vec<NamespacePath>,
+    /// The freeze in force now, its own or an ancestor's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub freeze: Option<FreezeView>,
+}
+
+/// A freeze in force.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FreezeView {
+    /// The namespace that sets it.
+    #[schema(value_type = String)]
+    pub namespace: NamespacePath,
+    /// When it started, if that was set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub from: Option<Timestamp>,
+    /// When it ends; absent if it lasts until it is lifted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub until: Option<Timestamp>,
+    /// Why.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
 }
 
 impl NamespaceView {
-    /// The view of `namespace` with its effective settings; `lineage` is the namespace and its ancestors, nearest first.
-    pub fn within(namespace: &ConfigNamespace, lineage: &[Arc<ConfigNamespace>]) -> Self {
+    /// The view of `namespace` with its effective settings at `now`; `lineage` is the namespace and its ancestors, nearest first.
+    pub fn within(namespace: &ConfigNamespace, lineage: &[Arc<ConfigNamespace>], now: Timestamp) -> Self {
         let ancestors = inherited(each(lineage)).skip(1);
         let effective = EffectiveSettingsView {
             workflow: Workflow {
@@ -74,6 +97,12 @@ impl NamespaceView {
                 ..effective_workflow(each(lineage))
             },
             inherits_from: ancestors.map(|ancestor| ancestor.path.clone()).collect(),
+            freeze: freeze_at(lineage, now).map(|(path, freeze)| FreezeView {
+                namespace: path.clone(),
+                from: freeze.from,
+                until: freeze.until,
+                reason: freeze.reason.clone(),
+            }),
         };
         Self {
             effective: Some(effective),
@@ -151,6 +180,16 @@ pub struct WorkflowView {
     /// Its own rules; none: the floor of its ancestors.
     #[schema(value_type = Option<WorkflowSchema>)]
     pub workflow: Option<Workflow>,
+}
+
+/// The part `:freeze` of a namespace.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
+#[serde(deny_unknown_fields)]
+#[garde(allow_unvalidated)]
+pub struct FreezeSettingView {
+    /// Its own freeze; `null` lifts it.
+    #[schema(value_type = Option<FreezeSchema>)]
+    pub freeze: Option<Freeze>,
 }
 
 /// A namespace that was written.

@@ -143,6 +143,8 @@ impl ProblemType {
             | Rejection::VerdictOutdated
             | Rejection::NotEnoughApprovals { .. }
             | Rejection::ApiKeyNameTaken { .. }
+            | Rejection::Frozen { .. }
+            | Rejection::UndoUnavailable { .. }
             | Rejection::VersionMismatch { .. } => Self::Conflict,
             Rejection::LooseningNeedsApproval { .. } | Rejection::ApprovalRequired { .. } => Self::ApprovalRequired,
             Rejection::BelowFloor { .. }

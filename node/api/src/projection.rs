@@ -10,6 +10,10 @@ use confman_core::webhook::TargetName;
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
+use crate::publish_request::ObjectView;
+
+pub use confman_core::proposal::FailedRollout;
+
 /// The form of a projection.
 #[derive(
     Clone,
@@ -106,6 +110,31 @@ pub struct OmittedKey {
     pub key: ConfigKey,
     /// Why, in a sentence that names the key and not its value.
     pub message: String,
+}
+
+/// A log entry that changed a key which a projection shows, or showed until then.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
+pub struct Publication {
+    /// Its log index.
+    pub index: u64,
+    /// The namespace that it changed.
+    pub namespace: NamespacePath,
+    /// Its request; none for a direct write.
+    pub request_id: Option<RequestId>,
+    /// The object of that request.
+    pub object: Option<ObjectView>,
+    /// The digest of that request.
+    pub digest: Option<Digest>,
+    /// This entry is the undo of the request.
+    pub is_undo: bool,
+    /// It has been undone since.
+    pub is_undone: bool,
+    /// One of its keys has a later version now.
+    pub is_replaced: bool,
+    /// It was approved with `autoUndo`. Its undo window may have ended.
+    pub auto_undo: bool,
 }
 
 /// Asks which live values of a namespace differ from the expected ones.

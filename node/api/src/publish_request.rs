@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use confman_core::digest::Digest;
-use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
+use confman_core::hold::Hold;
+use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Period, RequestId, Timestamp};
 use confman_core::outcome::Rejection;
 use confman_core::principal::Principal;
-use confman_core::publish_request::{Operation, PublishRequest, RequestState, Step, StepKind, Subject};
+use confman_core::publish_request::{Operation, PublishRequest, RequestState, Step, StepKind, Subject, Undone};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::warning::Warning;
 use garde::Validate;
@@ -20,7 +21,7 @@ use crate::diff::{DiffView, present};
 
 // What stamps and approvals bind, for admission and clients.
 pub use confman_core::publish_request::{
-    Content, GovernanceChange, KeyChange, change_set_digest, content_digest, spec_digest,
+    Content, GovernanceChange, KeyChange, Terms, change_set_digest, content_digest, spec_digest,
 };
 
 /// One publish request.
@@ -94,6 +95,24 @@ pub struct PublishRequestView {
     /// True if the value is a secret and so is not shown.
     #[serde(default)]
     pub sensitive: bool,
+    /// How long after publication its requester or any publisher may undo it alone. Part of the digest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "1h")]
+    pub undo_window: Option<Period>,
+    /// Whether the operator may undo it if its rollout fails. Part of the digest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub auto_undo: bool,
+    /// It is not published before this time. Part of the digest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub publish_at: Option<Timestamp>,
+    /// When its undo window ends, once it is published.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub undo_until: Option<Timestamp>,
+    /// Who undid it. Its state stays `Published`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undone: Option<UndoneView>,
     /// Every transition, oldest first.
     pub steps: Vec<StepView>,
     /// What reviewers need to know; where one request is read.
@@ -103,6 +122,70 @@ pub struct PublishRequestView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
+}
+
+/// The undo of a published request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UndoneView {
+    /// Its requester, a publisher or the operator.
+    #[schema(value_type = String)]
+    pub by: Principal,
+    /// When.
+    #[schema(value_type = String, format = DateTime)]
+    pub at: Timestamp,
+    /// Where in the log.
+    #[schema(value_type = PositionView)]
+    pub position: LogPosition,
+    /// Why.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment: Option<String>,
+}
+
+impl UndoneView {
+    fn of(
+        Undone {
+            by,
+            at,
+            position,
+            comment,
+        }: Undone,
+    ) -> Self {
+        Self {
+            by,
+            at,
+            position,
+            comment,
+        }
+    }
+}
+
+/// What an open request waits for besides approvals.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct WaitingView {
+    /// `Scheduled` or `Frozen`.
+    #[schema(example = "Scheduled")]
+    pub reason: String,
+    /// The reason in words.
+    pub message: String,
+    /// When that ends; absent for a freeze that lasts until it is lifted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub until: Option<Timestamp>,
+}
+
+impl WaitingView {
+    /// The view of `hold`.
+    pub fn of(hold: Hold<'_>) -> Self {
+        let reason = match hold {
+            Hold::Scheduled(_) => "Scheduled",
+            Hold::Frozen(..) => "Frozen",
+        };
+        Self {
+            reason: reason.to_owned(),
+            message: hold.to_string(),
+            until: hold.until(),
+        }
+    }
 }
 
 /// Something about the change of one key that is probably a mistake.
@@ -148,7 +231,10 @@ pub struct ReviewView {
     /// Who else sees the change, while the request is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub impact: Option<ImpactView>,
-    /// What the caller may not do with it, while the request is open.
+    /// Why an open request would not be published on approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting: Option<WaitingView>,
+    /// What the caller may not do with it, while the request is open, and once it is published with an undo window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusals: Option<RefusalsView>,
 }
@@ -170,6 +256,9 @@ pub struct RefusalsView {
     /// Why they may not withdraw.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withdraw: Option<RefusalView>,
+    /// Why they may not undo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undo: Option<RefusalView>,
 }
 
 /// One reason to refuse.
@@ -329,6 +418,18 @@ pub struct OpenRequestBody {
     /// Subjects that it is made on behalf of, such as `user:corp/ada`; they may not approve it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub on_behalf_of: BTreeSet<String>,
+    /// How long after publication its requester or any publisher may undo it alone, such as `1h`. `0s` opts out of the
+    /// namespace's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
+    pub undo_window: Option<Period>,
+    /// Lets the operator undo it within that window if its rollout fails.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub auto_undo: bool,
+    /// Once approved, it is published at this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub publish_at: Option<Timestamp>,
 }
 
 impl OpenRequestBody {
@@ -348,6 +449,9 @@ impl OpenRequestBody {
             reason: None,
             resubmits: None,
             on_behalf_of: BTreeSet::new(),
+            undo_window: None,
+            auto_undo: false,
+            publish_at: None,
         }
     }
 }
@@ -357,7 +461,7 @@ impl OpenRequestBody {
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 #[garde(allow_unvalidated)]
 pub struct DecisionBody {
-    /// The request's digest as they saw it; required to approve and to publish.
+    /// The request's digest as they saw it; required to approve, publish and undo.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub digest: Option<Digest>,
@@ -423,6 +527,7 @@ impl PublishRequestView {
         let (key, operation) = (request.key().cloned(), request.operation());
         let reason = request.reason().map(str::to_owned);
         let sensitive = request.is_hidden();
+        let undo_until = request.undo_until();
         let value = request.new_value().filter(|_| !sensitive);
         let json = value.map(|value| RawValue::from_string(value.to_json_text()));
         let (json, value_type) = (json.transpose().ok()?, request.new_value().map(ConfigValue::value_type));
@@ -447,6 +552,9 @@ impl PublishRequestView {
             is_sensitive: _,
             waits_for_publisher: _,
             key_states: _,
+            terms,
+            is_held: _,
+            undone,
         } = request;
         let (to_version, expected_version, governance) = match subject {
             Subject::Key(spec) if spec.is_set() => (None, None, None),
@@ -479,6 +587,11 @@ impl PublishRequestView {
             published_version,
             resubmits,
             sensitive,
+            undo_window: terms.undo_window,
+            auto_undo: terms.auto_undo,
+            publish_at: terms.publish_at,
+            undo_until,
+            undone: undone.map(|undone| UndoneView::of(*undone)),
             steps: steps.into_iter().map(StepView::of).collect(),
             review: None,
             warnings: Vec::new(),

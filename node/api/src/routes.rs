@@ -12,8 +12,8 @@ use self::operation::{
 };
 pub use self::parameters::Parameter;
 use self::parameters::{
-    BY_STATE, DRY_RUN, LIST_REQUESTS, NONE, OF_OBJECT, PAGED, PARSE, PROJECTION, READ_AUDIT, READ_CONFIG, READ_HISTORY,
-    READ_ONE, READ_SCHEMA, READ_VIEW, READY, STANDING, SUBMIT, VERIFY_AUDIT, WATCH, WRITE_VALUE,
+    BY_STATE, DRY_RUN, LIST_REQUESTS, NONE, OF_OBJECT, PAGED, PARSE, PROJECTION, PUBLICATIONS, READ_AUDIT, READ_CONFIG,
+    READ_HISTORY, READ_ONE, READ_SCHEMA, READ_VIEW, READY, STANDING, SUBMIT, VERIFY_AUDIT, WATCH, WRITE_VALUE,
 };
 
 /// Port that a route is served on.
@@ -182,7 +182,7 @@ routes! {
         headers: IDEMPOTENT, body: Body::Json(&["OpenRequestBody", "ChangeSetBody"]),
         success: Success::Created("the request", "PublishRequestView");
     DecidePublishRequest: Public Post "/api/v1/publish-requests/{id}/{action}", Known,
-        "Decides: the action is `approve`, `reject`, `withdraw` or `publish`", NONE,
+        "Decides: the action is `approve`, `reject`, `withdraw`, `publish` or `undo`", NONE,
         headers: IDEMPOTENT, body: Body::Optional("DecisionBody"),
         success: Success::Json("the request", &["PublishRequestView"]);
     Parse: Public Post "/api/v1/parse", Known,
@@ -202,14 +202,14 @@ routes! {
         headers: IDEMPOTENT, body: Body::Json(&["CreateNamespaceBody"]),
         success: Success::Created("the namespace is there", "NamespaceWrittenView");
     ReadNamespace: Public Get "/api/v1/namespaces/{*path}", Known,
-        "Reads a namespace, or with `:roles`, `:schema`, `:workflow` or `:webhooks` at the end that part; `:settings` is \
-         all of `/`. Webhooks come with how they do, for admins", READ_ONE,
+        "Reads a namespace, or with `:roles`, `:schema`, `:workflow`, `:freeze` or `:webhooks` at the end that part; \
+         `:settings` is all of `/`. Webhooks come with how they do, for admins", READ_ONE,
         success: Success::Json("the namespace, or the part that is named",
-            &["NamespaceView", "RolesView", "SchemaBindingView", "WorkflowView", "Webhooks"]);
+            &["NamespaceView", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]);
     WriteNamespace: Public Put "/api/v1/namespaces/{*path}", Known,
         "Creates or replaces a namespace, or that part of it; what loosens it becomes a publish request", DRY_RUN,
         headers: IDEMPOTENT,
-        body: Body::Json(&["NamespaceSettings", "RolesView", "SchemaBindingView", "WorkflowView", "Webhooks"]),
+        body: Body::Json(&["NamespaceSettings", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]),
         success: Success::Json("the namespace is written, or with `dryRun` what the schema would break",
             &["NamespaceWrittenView", "SchemaReport"]), accepted: LOOSENS;
     DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace", NONE,
@@ -293,13 +293,15 @@ routes! {
     CompareValues: Internal Post "/internal/v1/compare", Courier, "Tells which live values have other digests", NONE;
     Projection: Internal Get "/internal/v1/projection", Courier,
         "Reads the published values of a namespace that is projected, as files", PROJECTION;
+    Publications: Internal Get "/internal/v1/publications", Courier,
+        "Lists the log entries that changed what a projection shows", PUBLICATIONS;
     Follow: Internal Get "/internal/v1/watch", Courier, "Streams every change of the cluster, without values", NONE;
     ReleaseNamespace: Internal Post "/internal/v1/namespaces:release", Courier, "Frees the claim on a namespace", NONE;
     SubmitRequest: Internal Post "/internal/v1/publish-requests", Courier, "Opens a publish request", NONE;
     PublishRequests: Internal Get "/internal/v1/publish-requests", Courier, "Lists publish requests by state", BY_STATE;
     PublishRequest: Internal Get "/internal/v1/publish-requests/{id}", Courier, "Reads one publish request", NONE;
     ActOnRequest: Internal Post "/internal/v1/publish-requests/{id}", Courier,
-        "Relays a review (`{id}:review`) or a withdrawal (`{id}:withdraw`)", NONE;
+        "Relays a review (`{id}:review`) or a withdrawal (`{id}:withdraw`), or reports a failed rollout (`{id}:undo`)", NONE;
 }
 
 #[cfg(test)]

@@ -7,9 +7,10 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
+use crate::entry::VersionHead;
 use crate::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::principal::Principal;
-use crate::publish_request::{Operation, RequestState};
+use crate::publish_request::{Operation, RequestState, Terms};
 
 pub use self::chain::{Chain, ChainError, verify};
 
@@ -52,7 +53,7 @@ pub enum AuditAction {
     /// A value went live, or a key was deleted, without review, where the namespace allows it.
     #[serde(rename = "config.unreviewed")]
     ConfigUnreviewed,
-    /// An earlier version went live again without review, where the namespace allows it.
+    /// An earlier version went live again: without review where the namespace allows it, or by the undo of the event's request.
     #[serde(rename = "config.rolled-back")]
     ConfigRolledBack,
     /// A draft was written.
@@ -140,6 +141,18 @@ pub struct AuditChange {
     pub new_digest: Option<Digest>,
 }
 
+impl AuditChange {
+    /// `new` replaces the version that was `live`.
+    pub(crate) fn of_versions(live: Option<&VersionHead>, new: &VersionHead) -> Self {
+        Self {
+            previous_version: live.map(|version| version.number),
+            new_version: Some(new.number),
+            previous_digest: live.and_then(|version| version.digest),
+            new_digest: new.digest,
+        }
+    }
+}
+
 /// Which request it belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -171,6 +184,9 @@ pub struct AuditWorkflow {
     /// Of the event that publishes a key of a change set: which of them it is, from 1 to `set_size`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set_position: Option<u32>,
+    /// The terms of the request: a part of what `digest` is made of.
+    #[serde(default, skip_serializing_if = "Terms::is_empty")]
+    pub terms: Terms,
 }
 
 /// One event. `hash` is SHA-256 over the canonical JSON (RFC 8785) of the event without `hash`.

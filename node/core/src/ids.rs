@@ -7,6 +7,10 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::text::is_invisible;
 
+mod period;
+
+pub use period::Period;
+
 /// Why a path, key or id was refused; names the limit that was broken.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {

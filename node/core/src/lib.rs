@@ -17,6 +17,7 @@ pub mod diff;
 pub mod digest;
 pub mod effective;
 pub mod entry;
+pub mod hold;
 pub mod idempotency;
 pub mod identity;
 pub mod ids;

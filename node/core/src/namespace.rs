@@ -1,5 +1,6 @@
 //! Config namespaces: settings and claims.
 
+mod freeze;
 mod lineage;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,13 +10,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
 use crate::digest::Digest;
-use crate::ids::{NamespacePath, RequestId, Timestamp};
+use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::webhook::WebhookTarget;
 
+pub use self::freeze::Freeze;
 pub use self::lineage::{
     each, effective_channels, effective_retention, effective_workflow, inherited, may, schema_lineage, strongest_role,
 };
+
+/// The label with the total soak time of a namespace's longest rollout. The operator sets it, and nodes refuse an automatic
+/// undo whose window would end first.
+pub const SOAK_LABEL: &str = "confman.io/soak";
 
 /// Who holds which role here.
 pub type RoleAssignments = BTreeMap<Role, BTreeSet<Principal>>;
@@ -43,6 +49,12 @@ pub struct Workflow {
     /// What a warning about a change does; none: it is shown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warnings: Option<WarningMode>,
+    /// The undo window of a request that names none; none: that of the nearest ancestor that has one, else no undo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub default_undo_window: Option<Period>,
+    /// The longest undo window, zero for no undo; none: [`Self::MAX_UNDO_WINDOW`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_undo_window: Option<Period>,
 }
 
 /// What a warning about a change does.
@@ -150,6 +162,8 @@ pub struct SchemaReference {
 impl Workflow {
     /// Most approvers a namespace may ask for.
     pub const MAX_APPROVERS: u8 = 16;
+    /// The longest undo window that a namespace may allow.
+    pub const MAX_UNDO_WINDOW: Period = Period::from_secs(7 * 24 * 3600);
 
     /// Approval by one other person: the default.
     pub const REVIEWED: Self = Self {
@@ -160,9 +174,11 @@ impl Workflow {
         channels: None,
         max_keys_per_request: None,
         warnings: None,
+        default_undo_window: None,
+        max_undo_window: None,
     };
 
-    /// Both rules at once: the stricter of each.
+    /// Both rules at once: the stricter of each. A default is no rule, so that of `self` comes first.
     #[must_use]
     pub fn stricter(self, other: Self) -> Self {
         Self {
@@ -183,16 +199,24 @@ impl Workflow {
                 .chain(other.max_keys_per_request)
                 .min(),
             warnings: self.warnings.max(other.warnings),
+            default_undo_window: self.default_undo_window.or(other.default_undo_window),
+            max_undo_window: self.max_undo_window.into_iter().chain(other.max_undo_window).min(),
         }
     }
 
     /// The cluster version that it needs.
     pub const fn cluster_version(self) -> u16 {
-        if self.max_keys_per_request.is_some() || self.warnings.is_some() {
+        let has_undo = self.default_undo_window.is_some() || self.max_undo_window.is_some();
+        if self.max_keys_per_request.is_some() || self.warnings.is_some() || has_undo {
             2
         } else {
             1
         }
+    }
+
+    /// The longest undo window that it allows.
+    pub fn longest_undo_window(self) -> Period {
+        self.max_undo_window.unwrap_or(Self::MAX_UNDO_WINDOW)
     }
 
     /// True if a change with a warning is refused.
@@ -270,6 +294,9 @@ pub struct Governance {
     /// Whether the namespace is deleted with its object, once nothing is in it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub goes_with_object: bool,
+    /// When nothing is published here or below.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub freeze: Option<Freeze>,
 }
 
 impl Governance {
@@ -283,7 +310,14 @@ impl Governance {
             schema: None,
             history_retention: None,
             goes_with_object: false,
+            freeze: None,
         }
+    }
+
+    /// The cluster version that it needs.
+    pub fn cluster_version(&self) -> u16 {
+        let of_freeze = 1 + u16::from(self.freeze.is_some());
+        self.workflow.map_or(1, Workflow::cluster_version).max(of_freeze)
     }
 
     /// The stored schema that this binds and what held `before` did not. Who binds it must be allowed to read it, since what a schema

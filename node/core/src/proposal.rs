@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::api_key::ApiKeyRecord;
 use crate::idempotency::Idempotency;
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
-use crate::namespace::{Claim, NamespaceSettings, Workflow};
+use crate::namespace::{Claim, NamespaceSettings};
 use crate::principal::Actor;
 use crate::stamp::{GovernanceStatement, Signed};
 use crate::webhook::DeliveryResult;
@@ -22,7 +22,8 @@ pub use entry::{
     DeleteDraft, DeleteEntry, DescribeEntry, NoteRotation, Precondition, PutDraft, PutEntry, RollBackEntry,
 };
 pub use request::{
-    AuthenticatedReview, OpenRequest, Review, ReviewRequest, SubmitRequest, WithdrawCause, WithdrawRequest,
+    AuthenticatedReview, FailedRollout, OpenRequest, PublishHeld, Review, ReviewRequest, SubmitRequest, UndoRollout,
+    WithdrawCause, WithdrawRequest,
 };
 pub use upkeep::{Checkpoint, CompareReplicas, RaiseClusterVersion, RecoverCluster};
 
@@ -106,6 +107,12 @@ pub enum Command {
     CompareReplicas(CompareReplicas),
     /// Lets what is new in a cluster version be written; bookkeeping.
     RaiseClusterVersion(RaiseClusterVersion),
+    /// Publishes an approved request whose schedule or freeze has ended, or ends it if it no longer fits.
+    PublishHeld(PublishHeld),
+    /// Undoes a published request within its undo window.
+    UndoRequest(ReviewRequest),
+    /// The same for the operator, after a failed rollout.
+    UndoRollout(UndoRollout),
     /// What the next version writes instead of [`Self::PutEntry`]: there to see that programs of two versions live together.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -120,7 +127,7 @@ impl Command {
             Self::InitialiseCluster(command) => command.cluster_version(),
             Self::SubmitRequest(SubmitRequest { spec, .. }) | Self::OpenRequest(OpenRequest { spec, .. }) => {
                 let of_keys = spec.keys().map(ConfigKey::cluster_version);
-                of_keys.fold(1 + u16::from(spec.is_set()), u16::max)
+                of_keys.fold(1 + u16::from(spec.is_set() || !spec.terms.is_empty()), u16::max)
             }
             Self::PutEntry(PutEntry { key, .. })
             | Self::DeleteEntry(DeleteEntry { key, .. })
@@ -130,9 +137,7 @@ impl Command {
             | Self::DescribeEntry(DescribeEntry { key, .. })
             | Self::NoteRotation(NoteRotation { key, .. }) => key.cluster_version(),
             Self::DeclareNamespace(DeclareNamespace { settings, .. })
-            | Self::PutNamespace(PutNamespace { settings, .. }) => {
-                settings.governance.workflow.map_or(1, Workflow::cluster_version)
-            }
+            | Self::PutNamespace(PutNamespace { settings, .. }) => settings.governance.cluster_version(),
             Self::SetIdentity(command) => command.identity.cluster_version(),
             Self::GovernCluster(command) => command.governance.identity.cluster_version(),
             _ => 1,
@@ -173,6 +178,7 @@ impl Command {
             | Self::CompareReplicas(_)
             | Self::RaiseClusterVersion(_) => 1,
             Self::RetireStampKey(_) => RetireStampKey::CLUSTER_VERSION,
+            Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => 3,
         }
@@ -208,6 +214,9 @@ impl Command {
             | Self::IssueApiKey(_)
             | Self::RevokeApiKey(_)
             | Self::NoteRotation(_)
+            | Self::PublishHeld(_)
+            | Self::UndoRequest(_)
+            | Self::UndoRollout(_)
             | Self::RecoverCluster(_) => true,
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => true,
@@ -234,12 +243,13 @@ impl Command {
             Self::AddStampKey(command) => Some(&mut command.actor),
             Self::IssueApiKey(command) => Some(&mut command.actor),
             Self::RevokeApiKey(command) => Some(&mut command.actor),
-            Self::ApproveRequest(command) | Self::RejectRequest(command) | Self::PublishApproved(command) => {
-                match &mut command.review {
-                    Review::Authenticated(review) => Some(&mut review.actor),
-                    Review::Stamped(_) => None,
-                }
-            }
+            Self::ApproveRequest(command)
+            | Self::RejectRequest(command)
+            | Self::PublishApproved(command)
+            | Self::UndoRequest(command) => match &mut command.review {
+                Review::Authenticated(review) => Some(&mut review.actor),
+                Review::Stamped(_) => None,
+            },
             Self::WithdrawRequest(command) => match &mut command.cause {
                 WithdrawCause::ByActor(review) => Some(&mut review.actor),
                 WithdrawCause::ByRequester(_) | WithdrawCause::ObjectDeleted => None,
@@ -255,6 +265,8 @@ impl Command {
             | Self::NoteRotation(_)
             | Self::RecoverCluster(_)
             | Self::CompareReplicas(_)
+            | Self::PublishHeld(_)
+            | Self::UndoRollout(_)
             | Self::RaiseClusterVersion(_) => None,
         }
     }

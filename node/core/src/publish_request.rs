@@ -12,9 +12,11 @@ use crate::value::ConfigValue;
 
 mod changes;
 mod governance;
+mod terms;
 
 pub use changes::{KeyChange, KeyChangeRef, KeyState, RequestedChange, change_set_digest};
 pub use governance::{ClusterChange, GovernanceChange, SettingsChange};
+pub use terms::{Terms, Undone};
 
 /// What a requester asked for: the canonical spec of a `PublishRequest` object without `requestedBy`.
 ///
@@ -49,6 +51,9 @@ pub struct RequestSpec {
     /// The changes after the first, of a change set; see [`Self::changes`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub more: Vec<KeyChange>,
+    /// The terms, as asked for.
+    #[serde(default, skip_serializing_if = "Terms::is_empty")]
+    pub terms: Terms,
 }
 
 impl RequestSpec {
@@ -80,7 +85,7 @@ pub enum Operation {
 pub enum RequestState {
     /// Waiting for reviews.
     PendingReview,
-    /// Enough approvals; waits for a publisher where the namespace says so.
+    /// Enough approvals; waits for a publisher, for its `publishAt` or for the end of a freeze.
     Approved,
     /// The value is live (or was, since).
     Published,
@@ -117,6 +122,8 @@ pub enum Decision {
     Withdraw,
     /// Publish what is approved.
     Publish,
+    /// Undo what is published, within its undo window.
+    Undo,
 }
 
 /// One recorded transition of a request, with its place in the log.
@@ -234,6 +241,15 @@ pub struct PublishRequest {
     /// Of a change set, one per key, in place of `value`, `base_version` and `published_version`; see [`Self::changes`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key_states: Vec<KeyState>,
+    /// The terms that reviewers approve: those of the spec, with the namespace's default undo window.
+    #[serde(default, skip_serializing_if = "Terms::is_empty")]
+    pub terms: Terms,
+    /// True if only a [`crate::hold::Hold`] kept its last approval from publishing it: the leader publishes it afterwards.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_held: bool,
+    /// Set once it is undone; its state stays `Published`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undone: Option<Box<Undone>>,
 }
 
 impl PublishRequest {

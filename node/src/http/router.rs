@@ -25,7 +25,7 @@ use super::middleware::observe::Observed;
 use super::response::reply;
 use super::routes::{
     admin, audit, backups, config, console, drafts, effective, health, history, identity, internal, keys, namespaces,
-    parse, poll, projection, publish_requests, rollback, schemas, stamp_keys, watch, whoami,
+    parse, poll, projection, publications, publish_requests, rollback, schemas, stamp_keys, watch, whoami,
 };
 use super::{App, SharedApp};
 use crate::net::remote::RemoteAddress;
@@ -282,6 +282,7 @@ async fn dispatch(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
         RouteId::NamespaceStanding => projection::standing(app, call).await,
         RouteId::CompareValues => super::routes::compare::compare(app, call, body).await,
         RouteId::Projection => projection::read(app, call).await,
+        RouteId::Publications => publications::list(app, call).await,
         RouteId::Follow => watch::follow(app, call).await,
         RouteId::ReleaseNamespace => internal::release_namespace(app, call, body).await,
         RouteId::SubmitRequest => internal::submit(app, call, body).await,

@@ -18,6 +18,7 @@ pub mod namespaces;
 pub mod parse;
 pub mod poll;
 pub mod projection;
+pub(super) mod publications;
 pub mod publish_requests;
 pub mod rollback;
 pub mod schemas;

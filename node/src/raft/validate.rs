@@ -188,6 +188,9 @@ impl Judge {
                 }
             }
             Command::ApproveRequest(review) | Command::PublishApproved(review) => self.judge_review(view, review)?,
+            Command::PublishHeld(held) => held.verdict = self.judge_request(view, &held.request_id, None)?,
+            Command::UndoRequest(undo) => undo.verdict = self.judge_undo(view, &undo.request_id)?,
+            Command::UndoRollout(undo) => undo.verdict = self.judge_undo(view, &undo.request_id)?,
             Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
                 self.check_schema(view, command)?;
             }

@@ -115,6 +115,7 @@ impl Stamper {
             to_version: None,
             draft: None,
             more: Vec::new(),
+            terms: confman_core::publish_request::Terms::default(),
         };
         let requester = self.sign(RequesterStatement {
             cluster_id: self.cluster_id.clone(),

@@ -183,6 +183,7 @@ fn with_viewers_role(route: &Route) -> u16 {
         | RouteId::ClusterStanding
         | RouteId::CompareValues
         | RouteId::Projection
+        | RouteId::Publications
         | RouteId::Follow
         | RouteId::ReleaseNamespace
         | RouteId::SubmitRequest

@@ -187,7 +187,7 @@ fn check_review(
     }
     match translate::decision(&review.decision)? {
         decision @ (Decision::Approve | Decision::Reject) => Ok(decision),
-        Decision::Withdraw | Decision::Publish => Err(Denied::invalid(
+        Decision::Withdraw | Decision::Publish | Decision::Undo => Err(Denied::invalid(
             "status.reviews: governance is approved or rejected; to take it back, write the old spec again",
         )),
     }

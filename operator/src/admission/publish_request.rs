@@ -200,7 +200,7 @@ fn check_person(object: &Object, user: &UserInfo, decision: Decision) -> Result<
             )))
         }
         // Who has a hand in a change may publish what others have approved.
-        Decision::Withdraw | Decision::Approve | Decision::Reject | Decision::Publish => Ok(()),
+        Decision::Withdraw | Decision::Approve | Decision::Reject | Decision::Publish | Decision::Undo => Ok(()),
     }
 }
 

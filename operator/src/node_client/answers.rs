@@ -87,7 +87,7 @@ pub fn objections_first<'a>(reviews: impl Iterator<Item = &'a Review>) -> Vec<&'
     reviews.sort_by_key(|review| match translate::decision(&review.decision) {
         Ok(Decision::Withdraw | Decision::Reject) | Err(_) => 0,
         Ok(Decision::Approve) => 1,
-        Ok(Decision::Publish) => 2,
+        Ok(Decision::Publish | Decision::Undo) => 2,
     });
     reviews
 }

@@ -70,6 +70,7 @@ fn governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldError> {
             .map(|given| retention("spec.historyRetention", given))
             .transpose()?,
         goes_with_object: spec.deletion_policy == Some(DeletionPolicy::Delete),
+        freeze: None,
     })
 }
 
@@ -145,6 +146,8 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
     Ok(Workflow {
         require_approval: *require_approval,
         min_approvers: least,
+        default_undo_window: None,
+        max_undo_window: None,
         max_keys_per_request: max_keys_per_request
             .map(u16::try_from)
             .transpose()

@@ -1,15 +1,19 @@
 //! What the operator reads of namespaces, and how it learns that they have changed.
 
+use confman_core::ids::{NamespacePath, RequestId};
 use reqwest::Method;
 
 use super::transport::Call;
 use super::watch::Watch;
 use super::{ClientError, CourierClient};
-use crate::projection::{CompareValues, Compared, NamespaceStanding, Projection, ProjectionQuery};
+use crate::internal::{Items, Outcome, Recorded};
+use crate::projection::{
+    CompareValues, Compared, FailedRollout, NamespaceStanding, Projection, ProjectionQuery, Publication,
+};
 
 impl CourierClient {
     /// How the namespace at `path` stands, linearizable.
-    pub async fn standing(&self, path: &confman_core::ids::NamespacePath) -> Result<NamespaceStanding, ClientError> {
+    pub async fn standing(&self, path: &NamespacePath) -> Result<NamespaceStanding, ClientError> {
         self.get(format!("/internal/v1/namespace-standing?namespace={path}"))
             .await
     }
@@ -26,6 +30,26 @@ impl CourierClient {
             "/internal/v1/projection?namespace={namespace}&format={format}&effective={effective}"
         ))
         .await
+    }
+
+    /// The log entries in `after < index <= up_to` that changed what a projection of `namespace` shows, oldest first;
+    /// linearizable. Refused like [`Self::projection`].
+    pub async fn publications(
+        &self,
+        namespace: &NamespacePath,
+        effective: bool,
+        after: u64,
+        up_to: u64,
+    ) -> Result<Vec<Publication>, ClientError> {
+        let query = format!("namespace={namespace}&effective={effective}&after={after}&upTo={up_to}");
+        let list: Items<Publication> = self.get(format!("/internal/v1/publications?{query}")).await?;
+        Ok(list.items)
+    }
+
+    /// Undoes a request that was approved with `autoUndo`; idempotent.
+    pub async fn undo_rollout(&self, id: &RequestId, rollout: FailedRollout) -> Result<Recorded<Outcome>, ClientError> {
+        let path = format!("/internal/v1/publish-requests/{id}:undo");
+        self.write(Method::POST, path, &rollout).await
     }
 
     /// Which live values differ from the expected ones, linearizable.

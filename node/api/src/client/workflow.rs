@@ -64,6 +64,16 @@ impl Client {
         self.decide(id, "publish", Some(digest), comment).await
     }
 
+    /// Undoes a published request whose content has this digest, within its undo window.
+    pub async fn undo(
+        &self,
+        id: &RequestId,
+        digest: Digest,
+        comment: Option<&str>,
+    ) -> Result<PublishRequestView, ClientError> {
+        self.decide(id, "undo", Some(digest), comment).await
+    }
+
     /// Says no to a request: to whatever its content is, or only if that has this digest.
     pub async fn reject(
         &self,

@@ -45,6 +45,23 @@ pub struct GovernanceSchema {
     /// Of a namespace that an object declares: whether it is deleted with the object, once nothing is in it.
     #[schema(required = false)]
     goes_with_object: bool,
+    /// When nothing is published here or below.
+    freeze: Option<FreezeSchema>,
+}
+
+/// A change freeze: approved requests wait, direct writes are refused, and undo still works. Lifting it early needs approval.
+#[derive(ToSchema)]
+#[schema(as = Freeze)]
+#[expect(dead_code, reason = "only its schema is used")]
+pub struct FreezeSchema {
+    /// When it starts. Default: now.
+    #[schema(format = DateTime)]
+    from: Option<String>,
+    /// When it ends. Default: when it is lifted.
+    #[schema(format = DateTime)]
+    until: Option<String>,
+    /// Why, at most 256 bytes.
+    reason: Option<String>,
 }
 
 /// Subjects by role, such as `user:ada`, `group:payments`, `serviceaccount:apps/web` and `key:reader`; at most 256.
@@ -91,6 +108,12 @@ pub struct WorkflowSchema {
     /// What a warning about a change does: `warn` (default; it is shown) or `deny` (the change is refused).
     #[schema(example = "deny")]
     warnings: Option<String>,
+    /// The undo window of a request that names none. Default: inherited, else no undo.
+    #[schema(pattern = "^([0-9]+[dhms])+$", example = "1h")]
+    default_undo_window: Option<String>,
+    /// The longest undo window; `0s` forbids undo. Default: inherited, else `7d`, which is also the limit.
+    #[schema(pattern = "^([0-9]+[dhms])+$", example = "1d")]
+    max_undo_window: Option<String>,
 }
 
 /// Where people may ask and review; at least one is open.

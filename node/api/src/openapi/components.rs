@@ -22,18 +22,18 @@ use crate::history::{VersionDiffView, VersionView};
 use crate::internal::MemberRole;
 use crate::listing::Pagination;
 use crate::namespaces::settings::{
-    ChannelsSchema, GovernanceSchema, HistoryRetentionSchema, NamespaceSettingsSchema, RolesSchema,
+    ChannelsSchema, FreezeSchema, GovernanceSchema, HistoryRetentionSchema, NamespaceSettingsSchema, RolesSchema,
     SchemaBindingSchema, SchemaReferenceSchema, WebhookTargetSchema, WorkflowSchema,
 };
 use crate::namespaces::{
-    CreateNamespaceBody, EffectiveSettingsView, NamespaceView, NamespaceWrittenView, PendingView, RolesView,
-    SchemaBindingView, WorkflowView,
+    CreateNamespaceBody, EffectiveSettingsView, FreezeSettingView, FreezeView, NamespaceView, NamespaceWrittenView,
+    PendingView, RolesView, SchemaBindingView, WorkflowView,
 };
 use crate::parse::{ParseMessageView, ParseOptionView, ParsedView};
 use crate::problem::Problem;
 use crate::publish_request::{
     DecisionBody, ImpactView, NamedRollbackBody, ObjectView, OpenRequestBody, PublishRequestItem, PublishRequestView,
-    RefusalView, RefusalsView, ReviewView, RollbackBody, StepView, WarningSchema,
+    RefusalView, RefusalsView, ReviewView, RollbackBody, StepView, UndoneView, WaitingView, WarningSchema,
 };
 use crate::schema::{BrokenRequestView, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::watch::{
@@ -58,6 +58,8 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<KeyChangeBody>()
         .schema_from::<KeyChangeView>()
         .schema_from::<ImpactView>()
+        .schema_from::<UndoneView>()
+        .schema_from::<WaitingView>()
         .schema_from::<RefusalsView>()
         .schema_from::<RefusalView>()
         .schema_from::<EffectiveSettingsView>()
@@ -82,6 +84,9 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<GovernanceSchema>()
         .schema_from::<RolesSchema>()
         .schema_from::<WorkflowSchema>()
+        .schema_from::<FreezeSchema>()
+        .schema_from::<FreezeSettingView>()
+        .schema_from::<FreezeView>()
         .schema_from::<ChannelsSchema>()
         .schema_from::<SchemaBindingSchema>()
         .schema_from::<SchemaReferenceSchema>()

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
+use confman_core::ids::{Period, Timestamp};
 use confman_core::namespace::{
-    Channels, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
+    Channels, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
     SchemaReference, WarningMode, Workflow,
 };
 use confman_core::principal::Principal;
@@ -37,10 +38,17 @@ fn settings(schema: SchemaBinding) -> NamespaceSettings {
                 }),
                 max_keys_per_request: Some(10),
                 warnings: Some(WarningMode::Deny),
+                default_undo_window: Some(Period::from_secs(3600)),
+                max_undo_window: Some(Period::from_secs(86_400)),
             }),
             schema: Some(schema),
             history_retention: Some(HistoryRetention { versions: 20, days: 90 }),
             goes_with_object: true,
+            freeze: Some(Freeze {
+                from: Some(Timestamp::from_millis(1)),
+                until: Some(Timestamp::from_millis(2)),
+                reason: Some("Black Friday".to_owned()),
+            }),
         },
     }
 }

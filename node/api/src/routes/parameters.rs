@@ -279,6 +279,21 @@ pub(super) const PROJECTION: &[Parameter] = &[
         about: "true to include what the namespace inherits",
     },
 ];
+pub(super) const PUBLICATIONS: &[Parameter] = &[
+    OF_NAMESPACE,
+    Parameter {
+        name: "effective",
+        about: "true to include what the namespace inherits",
+    },
+    Parameter {
+        name: "after",
+        about: "only entries with a higher log index",
+    },
+    Parameter {
+        name: "upTo",
+        about: "only entries up to this log index",
+    },
+];
 pub(super) const READY: &[Parameter] = &[Parameter {
     name: "level",
     about: "local (default) or linearizable: with a quorum",

@@ -101,6 +101,7 @@ impl Transition {
             contributors: request.contributors.clone(),
             set_size: (!is_single).then(size),
             set_position: None,
+            terms: request.terms,
         });
         self.resource.key = request.key().cloned();
         self

@@ -3,6 +3,7 @@
 use super::commands;
 use super::context::{Context, Step, Stop, check_may};
 use super::workflow::review::Review;
+use super::workflow::undo::check_available;
 use crate::access::Action;
 use crate::ids::LogPosition;
 use crate::outcome::Rejection;
@@ -10,7 +11,7 @@ use crate::proposal::{Command, Proposal};
 use crate::publish_request::Decision;
 use crate::state::StateView;
 
-/// Why the caller in `proposal` may not approve, reject, publish or withdraw now. Unlike a dry run it does not check the
+/// Why the caller in `proposal` may not approve, reject, publish, withdraw or undo now. Unlike a dry run it does not check the
 /// content, so it is cheap and needs no schema verdict.
 ///
 /// # Errors
@@ -39,7 +40,13 @@ fn check<V: StateView>(context: &Context<'_, V>, command: &Command) -> Step<(), 
             let review = Review::of(context, command, Decision::Publish)?;
             let namespace = &review.request.namespace;
             check_may(&review.reviewer.actor, Action::Publish, &review.lineage, namespace)?;
-            Ok(review.check_publisher()?)
+            review.check_publisher()?;
+            Ok(review.check_not_held(context.time)?)
+        }
+        Command::UndoRequest(command) => {
+            let review = Review::of(context, command, Decision::Undo)?;
+            review.check_undoer()?;
+            check_available(context, &review.request, &review.lineage)
         }
         other => commands::run(context, other).map(drop),
     }

@@ -3,6 +3,7 @@
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{each, effective_workflow, schema_lineage};
 use crate::outcome::Rejection;
+use crate::publish_request::PublishRequest;
 use crate::schema::KeyRules;
 use crate::state::StateView;
 use crate::value::{ConfigValue, ValueType};
@@ -16,6 +17,24 @@ pub(crate) struct Judged<'a> {
     pub(crate) lineage: &'a Lineage,
     /// Number of the live version, 0 for none.
     pub(crate) live: u64,
+}
+
+impl<'a> Judged<'a> {
+    /// The key of `request`. The verdict on a change set names no live version.
+    pub(crate) fn of_request<V: StateView>(
+        context: &Context<'_, V>,
+        request: &'a PublishRequest,
+        lineage: &'a Lineage,
+    ) -> Step<Self, V> {
+        let namespace = &request.namespace;
+        let only = request.key().map(|key| context.live(namespace, key)).transpose()?;
+        let live = only.flatten().map_or(0, |version| version.number);
+        Ok(Self {
+            namespace,
+            lineage,
+            live,
+        })
+    }
 }
 
 /// What holds for the key by a verdict that is up to date; violations are not looked at.
@@ -51,6 +70,17 @@ pub(crate) fn check<V: StateView>(
     judged: &Judged<'_>,
     verdict: Option<&Verdict>,
 ) -> Step<KeyRules, V> {
+    let rules = check_schemas(context, judged, verdict)?;
+    check_warnings(judged.lineage, verdict)?;
+    Ok(rules)
+}
+
+/// As [`rules`], and refuses what breaks the schemas.
+pub(crate) fn check_schemas<V: StateView>(
+    context: &Context<'_, V>,
+    judged: &Judged<'_>,
+    verdict: Option<&Verdict>,
+) -> Step<KeyRules, V> {
     let rules = rules(context, judged, verdict)?;
     let violations = verdict.map_or(&[][..], |verdict| verdict.violations.as_slice());
     if !violations.is_empty() {
@@ -58,7 +88,6 @@ pub(crate) fn check<V: StateView>(
             violations: violations.to_vec(),
         })?;
     }
-    check_warnings(judged.lineage, verdict)?;
     Ok(rules)
 }
 

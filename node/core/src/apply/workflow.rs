@@ -6,3 +6,5 @@ pub(super) mod opening;
 pub(super) mod publish;
 pub(super) mod review;
 pub(super) mod spec;
+pub(super) mod terms;
+pub(super) mod undo;

@@ -354,6 +354,18 @@ pub enum Rejection {
         /// Who asked.
         requester: Principal,
     },
+    /// A freeze, or the request's schedule, does not allow publishing now.
+    #[error("cannot publish now: {detail}")]
+    Frozen {
+        /// What holds it, and until when.
+        detail: String,
+    },
+    /// The request has no undo that could be used now.
+    #[error("cannot undo the request: {detail}")]
+    UndoUnavailable {
+        /// Why, and what to do instead.
+        detail: String,
+    },
 }
 
 /// Why `what` is not at the revision that a caller expected: 0 stands for "is not there".

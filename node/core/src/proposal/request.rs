@@ -99,3 +99,39 @@ pub enum WithdrawCause {
     /// The `PublishRequest` object with this UID no longer exists.
     ObjectDeleted,
 }
+
+/// Publishes an approved request whose hold has ended. The leader proposes it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct PublishHeld {
+    /// The request.
+    pub request_id: RequestId,
+    /// What the schemas say about the change; none where none applies.
+    #[serde(default)]
+    pub verdict: Option<Verdict>,
+}
+
+/// Undoes a request that was approved with `autoUndo`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct UndoRollout {
+    /// The request.
+    pub request_id: RequestId,
+    /// What failed.
+    pub rollout: FailedRollout,
+    /// What the schemas say about the restored values; none where none applies.
+    #[serde(default)]
+    pub verdict: Option<Verdict>,
+}
+
+/// The operator's report of a failed rollout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct FailedRollout {
+    /// The namespace whose projection was rolled out. Only a request of this very namespace is undone.
+    pub namespace: NamespacePath,
+    /// Digest of the request.
+    pub digest: Digest,
+    /// Which pod failed and why, at most 2 KiB.
+    pub cause: String,
+}

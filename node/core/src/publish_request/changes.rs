@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Content, Operation, PublishRequest, RequestSpec, content_digest};
+use super::{Content, Operation, PublishRequest, RequestSpec, Terms, content_digest};
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, NamespacePath};
 use crate::value::ConfigValue;
@@ -158,6 +158,7 @@ impl RequestSpec {
             to_version: first.to_version,
             draft: first.draft,
             more: changes.collect(),
+            terms: Terms::default(),
         })
     }
 
@@ -286,9 +287,9 @@ impl PublishRequest {
             .effective_changes()
             .map(|change| change.content(cluster_id, &self.namespace));
         let contents: Vec<Digest> = contents.map(|content| content_digest(&content)).collect();
-        match contents.as_slice() {
+        self.terms.bind(match contents.as_slice() {
             [only] if !self.is_set() => *only,
             all => change_set_digest(all),
-        }
+        })
     }
 }

@@ -15,7 +15,7 @@ use confman_core::proposal::{
     AuthenticatedReview, Command, DeclareNamespace, InitialiseCluster, Precondition, Proposal, PutEntry, PutNamespace,
     RegisterStampKey, Review, ReviewRequest, WithdrawCause, WithdrawRequest,
 };
-use confman_core::publish_request::{Decision, Operation, RequestSpec};
+use confman_core::publish_request::{Decision, Operation, RequestSpec, Terms};
 use confman_core::stamp::{GovernanceStatement, ReviewStatement, Signed, StampKeyStatement, StampedUser, Statement};
 use confman_core::value::ConfigValue;
 use confman_core::webhook::{SecretSource, TargetName, WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl};
@@ -167,6 +167,7 @@ pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
         to_version: None,
         draft: None,
         more: Vec::new(),
+        terms: Terms::default(),
     }
 }
 
@@ -196,6 +197,7 @@ pub fn reviewing(id: &str, review: Signed<ReviewStatement>) -> Command {
         Decision::Approve => Command::ApproveRequest(stamped(review)),
         Decision::Reject => Command::RejectRequest(stamped(review)),
         Decision::Publish => Command::PublishApproved(stamped(review)),
+        Decision::Undo => Command::UndoRequest(stamped(review)),
         Decision::Withdraw => Command::WithdrawRequest(WithdrawRequest {
             request_id,
             cause: WithdrawCause::ByRequester(Box::new(review)),
@@ -220,6 +222,7 @@ pub fn reviewing_over_http(id: &str, actor: Actor, statement: &ReviewStatement) 
         Decision::Approve => Command::ApproveRequest(reviewed(review)),
         Decision::Reject => Command::RejectRequest(reviewed(review)),
         Decision::Publish => Command::PublishApproved(reviewed(review)),
+        Decision::Undo => Command::UndoRequest(reviewed(review)),
         Decision::Withdraw => Command::WithdrawRequest(WithdrawRequest {
             request_id,
             cause: WithdrawCause::ByActor(review),

@@ -287,7 +287,7 @@ impl Play {
         };
         let id = match decision {
             Decision::Publish => self.id_of_approved(*which),
-            Decision::Approve | Decision::Reject | Decision::Withdraw => self.id(*which),
+            Decision::Approve | Decision::Reject | Decision::Withdraw | Decision::Undo => self.id(*which),
         };
         let mut statement = self.world.review_statement(PEOPLE[*who], &id, *decision);
         if let Some(other) = digest_of {

@@ -119,6 +119,7 @@ fn nothing_of_a_namespace_that_goes_with_its_object_is_said_to_be_in_force() {
     let mut world = World::new();
     let own = Governance {
         goes_with_object: true,
+        freeze: None,
         ..governance(&[])
     };
     let before = governance_digest(&settings(own.clone()));

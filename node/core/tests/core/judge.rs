@@ -112,6 +112,9 @@ impl Judge {
             | Command::RevokeApiKey(_)
             | Command::RecordDelivery(_)
             | Command::NoteRotation(_)
+            | Command::PublishHeld(_)
+            | Command::UndoRequest(_)
+            | Command::UndoRollout(_)
             | Command::RecoverCluster(_)
             | Command::CompareReplicas(_)
             | Command::RaiseClusterVersion(_) => unreachable!("histories do not try {:?}", entry.proposal.command),

@@ -14,7 +14,7 @@ use confman_core::proposal::{
     AuthenticatedReview, Command, DeleteEntry, InitialiseCluster, OpenRequest, Precondition, PutEntry, PutNamespace,
     Review, ReviewRequest,
 };
-use confman_core::publish_request::{Operation, PublishRequest, RequestSpec};
+use confman_core::publish_request::{Operation, PublishRequest, RequestSpec, Terms};
 use confman_core::value::ConfigValue;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
@@ -137,6 +137,7 @@ pub(super) fn open((namespace, key): Place, value: &str) -> Command {
             to_version: None,
             draft: None,
             more: Vec::new(),
+            terms: Terms::default(),
         },
         namespace,
         resubmits: None,

@@ -15,7 +15,7 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
 use confman_core::proposal::{
     Command, DeclareNamespace, GovernCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, Review,
-    ReviewRequest, SubmitRequest, WithdrawCause, WithdrawRequest,
+    ReviewRequest, SubmitRequest, UndoRollout, WithdrawCause, WithdrawRequest,
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestState, Subject};
 use http::{HeaderValue, Response};
@@ -207,7 +207,7 @@ pub async fn publish_request(app: &App, call: &Call) -> Result<Response<Body>, P
     reply::json(&view)
 }
 
-/// `{id}:review` or `{id}:withdraw`.
+/// `{id}:review`, `{id}:withdraw` or `{id}:undo`.
 pub async fn act(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let origin = call.origin()?;
     let target = call.path().strip_prefix(REQUESTS).unwrap_or("").to_owned();
@@ -228,8 +228,16 @@ pub async fn act(app: &App, call: &Call, body: Body) -> Result<Response<Body>, P
             }
             propose(app, Command::WithdrawRequest(withdrawal), origin).await
         }
+        "undo" => {
+            let undo = UndoRollout {
+                request_id: id,
+                rollout: body::read_json(call, body).await?,
+                verdict: None,
+            };
+            propose(app, Command::UndoRollout(undo), origin).await
+        }
         _ => {
-            let problem = Problem::new(ProblemType::NotFound, "the action must be :review or :withdraw");
+            let problem = Problem::new(ProblemType::NotFound, "the action must be :review, :withdraw or :undo");
             Err(problem.field("action"))
         }
     }
@@ -245,6 +253,7 @@ fn review_command(body: ReviewRequest) -> Result<Command, Problem> {
         Decision::Approve => Ok(Command::ApproveRequest(body)),
         Decision::Reject => Ok(Command::RejectRequest(body)),
         Decision::Publish => Ok(Command::PublishApproved(body)),
+        Decision::Undo => Ok(Command::UndoRequest(body)),
         Decision::Withdraw => {
             let detail = "a stamped withdrawal is relayed as {id}:withdraw";
             Err(Problem::new(ProblemType::InvalidBody, detail).field("review.statement.decision"))

@@ -24,6 +24,7 @@ use crate::http::App;
 use crate::http::extract::call::{Call, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
 use crate::http::response::{negotiate, reply};
+use crate::time::now;
 
 const PREFIX: &str = "/api/v1/namespaces";
 
@@ -58,7 +59,7 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let items: Vec<_> = page
         .into_iter()
         .filter_map(|path| namespaces.get(path))
-        .map(|namespace| NamespaceView::within(namespace, &lineage(&namespaces, &namespace.path)))
+        .map(|namespace| NamespaceView::within(namespace, &lineage(&namespaces, &namespace.path), now()))
         .collect();
     reply::json_as_of(seen, &confman_api::listing::Page::new(items, limit, next))
 }
@@ -101,7 +102,7 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     body::expect_json(call.headers())?;
     let (settings, expected) = match part {
         Part::Whole => (body::parse_json(&incoming.bytes)?, expected),
-        Part::Roles | Part::Schema | Part::Workflow | Part::Webhooks => {
+        Part::Roles | Part::Schema | Part::Workflow | Part::Freeze | Part::Webhooks => {
             // The other parts stay as they are now, also where this node is behind.
             app.caught_up().await?;
             let present = app.reader.state().namespace(&path).ok_or_else(not_found)?;

@@ -157,13 +157,13 @@ pub(super) fn pending(state: &StateReader, last: Option<&RequestId>) -> Result<O
     }))
 }
 
-fn namespace(call: &Call) -> Result<NamespacePath, Problem> {
+pub(super) fn namespace(call: &Call) -> Result<NamespacePath, Problem> {
     target::namespace(call.parameter("namespace").unwrap_or_default())
 }
 
 /// The operator reads published values of those namespaces only that name it as a reader themselves. Whoever governs one
 /// agrees to that by stamping an object with projections; no role of an ancestor counts.
-fn check_projected(state: &StateReader, path: &NamespacePath) -> Result<(), Problem> {
+pub(super) fn check_projected(state: &StateReader, path: &NamespacePath) -> Result<(), Problem> {
     let namespace = state.namespace(path);
     let readers = namespace
         .as_ref()

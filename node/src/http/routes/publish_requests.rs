@@ -48,7 +48,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let is_kubernetes_login =
         matches!(&call.caller, Caller::Known(_, credential) if credential.login_token().is_some());
     let (caller, at) = (actor.clone(), app.judge.applied());
-    let (request, refusals) = if request.state.is_final() {
+    let (request, refusals) = if request.state.is_final() && request.undo_until().is_none() {
         (request, None)
     } else {
         app.list(move |view| {
@@ -57,8 +57,14 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         })
         .await?
     };
+    let state = request.state;
     let mut view = reviewed(app, request, Some(actor)).await?;
-    if let Some(review) = view.review.as_mut().filter(|_| !view.state.is_final()) {
+    // It may have been decided in between.
+    if let Some(review) = view
+        .review
+        .as_mut()
+        .filter(|_| !view.state.is_final() || view.state == state)
+    {
         review.refusals = refusals;
     }
     reply::json_as_of(seen, &view)

@@ -1,6 +1,6 @@
 //! Validates what a publish request asks for: one key, or the combined result of a change set.
 
-use confman_core::ids::NamespacePath;
+use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::principal::Actor;
 use confman_core::proposal::{Review, ReviewRequest};
@@ -43,19 +43,46 @@ impl Judge {
 
     /// Adds the verdict on the request to a review that may publish it.
     pub(super) fn judge_review(&self, view: &SnapshotView<'_>, review: &mut ReviewRequest) -> Result<(), JudgeError> {
-        if let Some(request) = view
-            .request(&review.request_id)?
-            .filter(|request| request.spec().is_some())
-        {
-            let changes = changes_of(&request);
-            let actor = match &review.review {
-                Review::Authenticated(review) => Some(&review.actor),
-                Review::Stamped(_) => None,
-            };
-            review.verdict = self.judge_all(view, &request.namespace, &changes)?;
-            self.add_warnings(view, (&request.namespace, &changes), actor, &mut review.verdict)?;
-        }
+        let actor = match &review.review {
+            Review::Authenticated(review) => Some(&review.actor),
+            Review::Stamped(_) => None,
+        };
+        review.verdict = self.judge_request(view, &review.request_id, actor)?;
         Ok(())
+    }
+
+    /// The verdict on publishing the request `id` now.
+    pub(super) fn judge_request(
+        &self,
+        view: &SnapshotView<'_>,
+        id: &RequestId,
+        actor: Option<&Actor>,
+    ) -> Result<Option<Verdict>, JudgeError> {
+        let Some(request) = view.request(id)?.filter(|request| request.spec().is_some()) else {
+            return Ok(None);
+        };
+        let changes = changes_of(&request);
+        let mut verdict = self.judge_all(view, &request.namespace, &changes)?;
+        self.add_warnings(view, (&request.namespace, &changes), actor, &mut verdict)?;
+        Ok(verdict)
+    }
+
+    /// The verdict on restoring what the request `id` replaced.
+    pub(super) fn judge_undo(&self, view: &SnapshotView<'_>, id: &RequestId) -> Result<Option<Verdict>, JudgeError> {
+        let Some(request) = view.request(id)?.filter(|request| request.terms.undo_window.is_some()) else {
+            return Ok(None);
+        };
+        self.check_few(request.changes().count())?;
+        let namespace = &request.namespace;
+        let bases = request
+            .changes()
+            .map(|asked| view.version(namespace, asked.key, asked.base_version));
+        let bases = bases.collect::<Result<Vec<_>, _>>()?;
+        let changes = request
+            .changes()
+            .zip(&bases)
+            .map(|(asked, base)| change(namespace, asked.key, base.as_ref().and_then(|base| base.value.as_ref())));
+        self.judge_all(view, namespace, &changes.collect::<Vec<_>>())
     }
 
     fn check_few(&self, keys: usize) -> Result<(), JudgeError> {

@@ -1,4 +1,4 @@
-//! What a webhook says: facts about one event, never a value and never what somebody wrote as a comment.
+//! What a webhook says: facts about one event, never a value and never what a person wrote as a comment.
 
 mod generic;
 mod slack;
@@ -6,6 +6,7 @@ mod teams;
 
 use confman_core::audit::AuditEvent;
 use confman_core::ids::ClusterId;
+use confman_core::principal::Principal;
 use confman_core::text::is_invisible;
 use confman_core::webhook::{WebhookEvent, WebhookFormat};
 
@@ -40,6 +41,8 @@ pub struct EventFacts {
     pub actor: String,
     /// Digest of what was asked for: what reviewers approve; of the value where there was no request.
     pub digest: Option<String>,
+    /// Why Confman itself undid or ended a request.
+    pub cause: Option<String>,
 }
 
 impl EventFacts {
@@ -49,6 +52,7 @@ impl EventFacts {
         let keys = workflow.and_then(|workflow| workflow.set_size);
         let change = audited.change.as_ref().filter(|_| keys.is_none());
         let value_digest = change.and_then(|change| change.new_digest);
+        let is_automatic = workflow.is_some() && audited.actor.principal == Principal::courier();
         Self {
             event,
             event_id: audited.id.clone(),
@@ -70,6 +74,7 @@ impl EventFacts {
                 .map(|workflow| workflow.digest)
                 .or(value_digest)
                 .map(|digest| digest.to_string()),
+            cause: audited.comment.clone().filter(|_| is_automatic),
         }
     }
 
@@ -95,6 +100,8 @@ impl EventFacts {
         match self.event {
             WebhookEvent::Submitted => "A publish request waits for review",
             WebhookEvent::Approved => "A publish request was approved",
+            WebhookEvent::Rejected if self.cause.is_some() => "An approved request could not be published",
+            WebhookEvent::RolledBack if self.cause.is_some() => "A change was undone after its rollout failed",
             WebhookEvent::Rejected => "A publish request was rejected",
             WebhookEvent::Published if self.keys.is_some() => "A change set was published",
             WebhookEvent::RolledBack if self.keys.is_some() => "Configuration values were rolled back",
@@ -116,6 +123,7 @@ impl EventFacts {
             ("Request", self.request_id.as_deref()),
             ("State", self.state.as_deref()),
             ("By", Some(self.actor.as_str())),
+            ("Cause", self.cause.as_deref()),
             ("Digest", self.digest.as_deref()),
             ("At", Some(self.time.as_str())),
             ("Cluster", Some(self.cluster_id.as_str())),
@@ -174,6 +182,7 @@ mod tests {
             state: Some("Published".to_owned()),
             actor: actor.to_owned(),
             digest: Some("sha256:ab".to_owned()),
+            cause: None,
         }
     }
 

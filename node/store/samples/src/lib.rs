@@ -26,7 +26,7 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, InitialiseCluster, Precondition, Proposal, PutEntry, Review, ReviewRequest};
 use confman_core::publish_request::{
     Decision, GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec,
-    RequestState, SettingsChange, Step, StepKind, Subject,
+    RequestState, SettingsChange, Step, StepKind, Subject, Terms,
 };
 use confman_core::schema::KeyRules;
 use confman_core::stamp::{ReviewStatement, Signed, StampedUser};
@@ -115,6 +115,7 @@ fn settings() -> NamespaceSettings {
             schema: Some(SchemaBinding::Inline("{\"type\":\"object\"}".to_owned())),
             history_retention: Some(HistoryRetention { versions: 10, days: 90 }),
             goes_with_object: false,
+            freeze: None,
             roles: BTreeMap::from([
                 (Role::Viewer, viewers),
                 (Role::Admin, BTreeSet::from([Principal::user("ada")])),
@@ -130,6 +131,8 @@ fn settings() -> NamespaceSettings {
                 }),
                 max_keys_per_request: None,
                 warnings: None,
+                default_undo_window: None,
+                max_undo_window: None,
             }),
         },
     }
@@ -174,6 +177,7 @@ fn spec() -> RequestSpec {
         to_version: Some(3),
         draft: Some(digest(10)),
         more: Vec::new(),
+        terms: Terms::default(),
     }
 }
 
@@ -269,6 +273,9 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         is_sensitive: true,
         waits_for_publisher: true,
         key_states: Vec::new(),
+        terms: Terms::default(),
+        is_held: false,
+        undone: None,
     }
 }
 
@@ -307,6 +314,7 @@ pub fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
             contributors: BTreeSet::new(),
             set_size: None,
             set_position: None,
+            terms: Terms::default(),
         }),
         comment: Some("more patience".to_owned()),
         trace_id: Some("0af7651916cd43dd8448eb211c80319c".to_owned()),

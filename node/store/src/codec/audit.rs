@@ -7,7 +7,7 @@ use super::field::{
     Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, repeated, required, small, tags, time,
 };
 use super::proto::{
-    AuditActorBody, AuditChangeBody, AuditEventBody, AuditHeadBody, AuditResourceBody, AuditWorkflowBody,
+    AuditActorBody, AuditChangeBody, AuditEventBody, AuditHeadBody, AuditResourceBody, AuditWorkflowBody, TermsBody,
 };
 use super::{CodecError, Kind, Record};
 
@@ -114,6 +114,7 @@ impl From<&AuditWorkflow> for AuditWorkflowBody {
             contributors,
             set_size,
             set_position,
+            terms,
         } = workflow;
         Self {
             request_id: request_id.to_string(),
@@ -126,6 +127,7 @@ impl From<&AuditWorkflow> for AuditWorkflowBody {
             to_version: *to_version,
             set_size: *set_size,
             set_position: *set_position,
+            terms: TermsBody::of(*terms),
         }
     }
 }
@@ -147,6 +149,7 @@ impl TryFrom<AuditWorkflowBody> for AuditWorkflow {
             contributors: repeated(body.contributors)?,
             set_size: body.set_size,
             set_position: body.set_position,
+            terms: TermsBody::read(body.terms),
         })
     }
 }

@@ -1,7 +1,7 @@
 //! Config namespaces, their settings and claims as messages.
 
 use confman_core::access::Role;
-use confman_core::ids::NamespacePath;
+use confman_core::ids::{NamespacePath, Period};
 use confman_core::namespace::{
     Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode,
     WarningMode, Workflow,
@@ -43,6 +43,8 @@ impl From<Workflow> for WorkflowBody {
             channels,
             max_keys_per_request,
             warnings,
+            default_undo_window,
+            max_undo_window,
         } = workflow;
         Self {
             require_approval,
@@ -52,6 +54,8 @@ impl From<Workflow> for WorkflowBody {
             channels: channels.map(|Channels { kubernetes, http }| ChannelsBody { kubernetes, http }),
             max_keys_per_request: max_keys_per_request.map(u32::from),
             warnings: warnings.map(Tagged::tag),
+            default_undo_window: default_undo_window.map(Period::as_secs),
+            max_undo_window: max_undo_window.map(Period::as_secs),
         }
     }
 }
@@ -72,6 +76,8 @@ impl TryFrom<WorkflowBody> for Workflow {
                 "workflow.maxKeysPerRequest",
             )?,
             warnings: body.warnings.map(WarningMode::from_tag).transpose()?,
+            default_undo_window: body.default_undo_window.map(Period::from_secs),
+            max_undo_window: body.max_undo_window.map(Period::from_secs),
         })
     }
 }
@@ -111,6 +117,7 @@ impl From<&Governance> for GovernanceBody {
             schema,
             history_retention,
             goes_with_object,
+            freeze,
         } = governance;
         let roles = roles.iter().map(|(role, subjects)| RoleBody {
             role: role.tag(),
@@ -124,6 +131,7 @@ impl From<&Governance> for GovernanceBody {
             schema: schema.as_ref().map(DocumentBody::of),
             history_retention: history_retention.map(Into::into),
             goes_with_object: *goes_with_object,
+            freeze: freeze.as_ref().map(DocumentBody::of),
         }
     }
 }
@@ -143,6 +151,7 @@ impl TryFrom<GovernanceBody> for Governance {
             schema: read_optional(body.schema.as_ref(), "governance.schema")?,
             history_retention: body.history_retention.map(Into::into),
             goes_with_object: body.goes_with_object,
+            freeze: read_optional(body.freeze.as_ref(), "governance.freeze")?,
         })
     }
 }

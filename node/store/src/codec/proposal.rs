@@ -116,6 +116,9 @@ impl From<&Command> for CommandBody {
             Command::CompareReplicas(command) => Self::CompareReplicas(DocumentBody::of(command)),
             Command::RaiseClusterVersion(command) => Self::RaiseClusterVersion(DocumentBody::of(command)),
             Command::GovernCluster(command) => Self::GovernCluster(DocumentBody::of(command)),
+            Command::PublishHeld(command) => Self::PublishHeld(DocumentBody::of(command)),
+            Command::UndoRequest(command) => Self::UndoRequest(command.into()),
+            Command::UndoRollout(command) => Self::UndoRollout(DocumentBody::of(command)),
             #[cfg(feature = "next-version")]
             Command::NextPutEntry(command) => Self::NextPutEntry(Box::new(command.into())),
         }
@@ -155,6 +158,9 @@ impl TryFrom<CommandBody> for Command {
             CommandBody::RecoverCluster(body) => Self::RecoverCluster(body.read("command.recoverCluster")?),
             CommandBody::CompareReplicas(body) => Self::CompareReplicas(body.read("command.compareReplicas")?),
             CommandBody::GovernCluster(body) => Self::GovernCluster(body.read("command.governCluster")?),
+            CommandBody::PublishHeld(body) => Self::PublishHeld(body.read("command.publishHeld")?),
+            CommandBody::UndoRequest(body) => Self::UndoRequest(body.try_into()?),
+            CommandBody::UndoRollout(body) => Self::UndoRollout(body.read("command.undoRollout")?),
             CommandBody::RaiseClusterVersion(body) => {
                 Self::RaiseClusterVersion(body.read("command.raiseClusterVersion")?)
             }

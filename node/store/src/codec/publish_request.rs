@@ -1,9 +1,9 @@
 //! Publish requests as messages.
 
-use confman_core::ids::RequestId;
+use confman_core::ids::{Period, RequestId, Timestamp};
 use confman_core::publish_request::{
     GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step,
-    StepKind, Subject,
+    StepKind, Subject, Terms,
 };
 
 use super::document::read_optional;
@@ -12,7 +12,7 @@ use super::field::{
 };
 use super::proto::{
     AppliedSpecBody, DocumentBody, KeyChangeBody, KeyStateBody, PublishRequestBody, RequestObjectBody, RequestSpecBody,
-    StepBody,
+    StepBody, TermsBody,
 };
 use super::{CodecError, Kind, Record};
 
@@ -25,6 +25,30 @@ tags!(
     StepKind, "step kind":
     Submitted = 1, Approved = 2, Rejected = 3, Withdrawn = 4, Published = 5, Superseded = 6,
 );
+
+impl TermsBody {
+    /// None for empty terms, so that a record without them keeps its bytes.
+    pub(super) fn of(terms: Terms) -> Option<Self> {
+        let Terms {
+            undo_window,
+            auto_undo,
+            publish_at,
+        } = terms;
+        (!terms.is_empty()).then(|| Self {
+            undo_window: undo_window.map(Period::as_secs),
+            auto_undo,
+            publish_at: publish_at.map(Timestamp::as_millis),
+        })
+    }
+
+    pub(super) fn read(body: Option<Self>) -> Terms {
+        body.map_or_else(Terms::default, |body| Terms {
+            undo_window: body.undo_window.map(Period::from_secs),
+            auto_undo: body.auto_undo,
+            publish_at: body.publish_at.map(time),
+        })
+    }
+}
 
 impl From<&RequestSpec> for RequestSpecBody {
     fn from(spec: &RequestSpec) -> Self {
@@ -39,6 +63,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             to_version,
             draft,
             more,
+            terms,
         } = spec;
         Self {
             namespace_ref: namespace_ref.clone(),
@@ -51,6 +76,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             to_version: *to_version,
             draft: draft.map(digest_bytes),
             more: more.iter().map(Into::into).collect(),
+            terms: TermsBody::of(*terms),
         }
     }
 }
@@ -69,6 +95,7 @@ impl TryFrom<RequestSpecBody> for RequestSpec {
             to_version: body.to_version,
             draft: optional_digest(body.draft.as_deref(), "spec.draft")?,
             more: repeated(body.more)?,
+            terms: TermsBody::read(body.terms),
         })
     }
 }
@@ -227,6 +254,9 @@ impl Record for PublishRequest {
             is_sensitive,
             waits_for_publisher,
             key_states,
+            terms,
+            is_held,
+            undone,
         } = self;
         let (spec, governance) = match subject {
             Subject::Key(spec) => (Some(spec.into()), None),
@@ -252,6 +282,9 @@ impl Record for PublishRequest {
             value: value.as_ref().map(Into::into),
             waits_for_publisher: *waits_for_publisher,
             key_states: key_states.iter().map(Into::into).collect(),
+            terms: TermsBody::of(*terms),
+            is_held: *is_held,
+            undone: undone.as_ref().map(DocumentBody::of),
         }
     }
 
@@ -280,6 +313,9 @@ impl Record for PublishRequest {
             is_sensitive: body.is_sensitive,
             waits_for_publisher: body.waits_for_publisher,
             key_states: repeated(body.key_states)?,
+            terms: TermsBody::read(body.terms),
+            is_held: body.is_held,
+            undone: read_optional(body.undone.as_ref(), "request.undone")?,
         })
     }
 }

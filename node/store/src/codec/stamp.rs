@@ -9,7 +9,7 @@ use super::field::{Tagged, digest, digest_bytes, id, optional_digest, required, 
 use super::proto::{SignedGovernanceBody, SignedRequesterBody, SignedReviewBody, SignedStampKeyBody, StampedUserBody};
 use super::{CodecError, Record};
 
-tags!(Decision, "decision": Approve = 1, Reject = 2, Withdraw = 3, Publish = 4);
+tags!(Decision, "decision": Approve = 1, Reject = 2, Withdraw = 3, Publish = 4, Undo = 5);
 
 impl From<&StampedUser> for StampedUserBody {
     fn from(user: &StampedUser) -> Self {

@@ -2,7 +2,7 @@
 
 use confman_core::api_key::ApiKeyRecord;
 use confman_core::cluster::StampKey;
-use confman_core::entry::{Draft, Version};
+use confman_core::entry::{ConfigEntry, Draft, Version};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::webhook::Delivery;
 
@@ -179,6 +179,18 @@ impl SnapshotView<'_> {
             .0
             .keys(Family::State, &keys::live_prefix(namespace, prefix), limit)?;
         rows.iter().map(|row_key| key_of(namespace, row_key)).collect()
+    }
+
+    /// The keys of `namespace` that are deleted, among the first `limit` that are deleted or described.
+    pub fn deleted_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, ReadError> {
+        let mut found = Vec::new();
+        let scan = Scan::prefix(Family::State, keys::entries(namespace));
+        self.scan(scan, &mut Room::for_items(limit), |row_key, bytes| {
+            let entry: ConfigEntry = decode_row(row_key, bytes)?;
+            found.extend(entry.live.is_none().then_some(entry.key));
+            Ok(0)
+        })?;
+        Ok(found)
     }
 
     /// Hands each live version of `range` to `take`, by key, while there is room. Some key if more are left: the `after`

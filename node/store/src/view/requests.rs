@@ -42,6 +42,13 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
+    /// The ids of all requests in `state`, without reading the requests.
+    pub fn request_ids(&self, state: RequestState) -> Result<Vec<RequestId>, ReadError> {
+        let prefix = keys::requests_by_state(state);
+        let rows = self.0.keys(Family::State, &prefix, usize::MAX)?;
+        rows.iter().map(|row| listed_id(&row[prefix.len()..])).collect()
+    }
+
     /// How many requests are in `state`; stops to count at `limit`.
     pub fn count_requests(&self, state: RequestState, limit: usize) -> Result<usize, ReadError> {
         let scan = Scan::prefix(Family::State, keys::requests_by_state(state));
@@ -102,15 +109,20 @@ impl SnapshotView<'_> {
 
     /// The request that an index row names, and about how many bytes it has.
     fn listed_request(&self, id: &[u8]) -> Result<(PublishRequest, usize), ReadError> {
-        let missing = || ReadError::Missing { prefix: keys::REQUESTS };
-        let id = std::str::from_utf8(id).ok().and_then(|id| RequestId::parse(id).ok());
-        let request = self.request(&id.ok_or_else(missing)?)?.ok_or_else(missing)?;
+        let request = self.request(&listed_id(id)?)?.ok_or(MISSING)?;
         let sizes = request
             .changes()
             .map(|change| 64 + change.value.map_or(0, |value| value.canonical_bytes().len()));
         let bytes = sizes.sum::<usize>() + 448;
         Ok((request, bytes))
     }
+}
+
+const MISSING: ReadError = ReadError::Missing { prefix: keys::REQUESTS };
+
+fn listed_id(bytes: &[u8]) -> Result<RequestId, ReadError> {
+    let id = std::str::from_utf8(bytes).ok().and_then(|id| RequestId::parse(id).ok());
+    id.ok_or(MISSING)
 }
 
 #[cfg(test)]

@@ -83,6 +83,7 @@ fn is_recorded(known: &PublishRequestView, review: &Review) -> bool {
         Ok(Decision::Reject) => StepKind::Rejected,
         Ok(Decision::Withdraw) => StepKind::Withdrawn,
         Ok(Decision::Publish) => StepKind::Published,
+        Ok(Decision::Undo) => return known.undone.is_some(),
         Err(_) => return false,
     };
     let reviewer = Principal::from_kubernetes_username(&review.reviewer);
@@ -119,7 +120,7 @@ fn relay(observed: &Observed, review: &Review) -> Relay {
     };
     let request_id = observed.id.clone();
     match signed.statement.decision {
-        Decision::Approve | Decision::Reject | Decision::Publish => {
+        Decision::Approve | Decision::Reject | Decision::Publish | Decision::Undo => {
             let command = ReviewRequest {
                 request_id,
                 review: ReviewOf::Stamped(Box::new(signed)),

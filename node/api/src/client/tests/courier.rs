@@ -160,6 +160,7 @@ fn submission() -> SubmitRequest {
         to_version: None,
         draft: None,
         more: Vec::new(),
+        terms: crate::publish_request::Terms::default(),
     };
     SubmitRequest {
         request_id: request().0,

@@ -3,6 +3,9 @@
 pub(super) mod approve_request;
 pub(super) mod open_request;
 pub(super) mod publish_approved;
+pub(super) mod publish_held;
 pub(super) mod reject_request;
 pub(super) mod submit_request;
+pub(super) mod undo_request;
+pub(super) mod undo_rollout;
 pub(super) mod withdraw_request;

@@ -15,7 +15,7 @@ use crate::loosening::Loosening;
 use crate::namespace::{Claim, ConfigNamespace, NamespaceSettings, each, effective_retention};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::{Actor, Principal};
-use crate::publish_request::{GovernanceChange, PublishRequest, RequestState, SettingsChange, Subject};
+use crate::publish_request::{GovernanceChange, PublishRequest, RequestState, SettingsChange, Subject, Terms};
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
 use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
@@ -180,7 +180,7 @@ pub(crate) fn update<V: StateView>(
     let mut journal = Journal::new(context);
     let last = present.governance_request.as_ref();
     let asked_before = replace_pending(context, &mut journal, last, wanted.caller)?;
-    let loosened = loosens(present, governance, ancestors);
+    let loosened = loosens(present, governance, ancestors, context.time);
     if !loosened.is_empty() {
         let change = GovernanceChange::Settings(SettingsChange {
             settings: wanted.settings.clone(),
@@ -284,6 +284,9 @@ pub(crate) fn ask<V: StateView>(
         is_sensitive: false,
         waits_for_publisher: false,
         key_states: Vec::new(),
+        terms: Terms::default(),
+        is_held: false,
+        undone: None,
     };
     let reason = request.reason().map(str::to_owned);
     let submitted = submitted(context, identity, caller, reason.as_deref());

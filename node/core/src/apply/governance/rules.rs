@@ -8,10 +8,10 @@ use crate::apply::context::{Context, Lineage, Step, Stop, check_length, invalid}
 use crate::audit::AuditChange;
 use crate::cluster::ClusterGovernance;
 use crate::identity::Identity;
-use crate::ids::NamespacePath;
+use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::{
-    Channels, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, PublishMode, RoleAssignments,
+    Channels, ConfigNamespace, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RoleAssignments,
     RollbackMode, SchemaBinding, SchemaReference, WarningMode, Workflow, each, effective_channels, effective_retention,
     effective_workflow, governance_digest, may,
 };
@@ -59,6 +59,7 @@ pub(crate) fn check_settings<V: StateView>(
                 schema,
                 history_retention,
                 goes_with_object: _,
+                freeze,
             },
     } = settings;
     check_length(
@@ -86,7 +87,19 @@ pub(crate) fn check_settings<V: StateView>(
         check_schema_length(context, "schema.inline", text)?;
     }
     check_retention("historyRetention", *history_retention)?;
+    freeze.as_ref().map_or(Ok(()), check_freeze)?;
     workflow.map_or(Ok(()), |workflow| check_workflow("workflow", workflow))
+}
+
+fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {
+    check_length("freeze.reason", freeze.reason.as_deref(), Freeze::MAX_REASON_BYTES)?;
+    match freeze.from.zip(freeze.until) {
+        Some((from, until)) if until <= from => Err(invalid(
+            "freeze.until",
+            format!("it must be later than freeze.from ({from})"),
+        )),
+        Some(_) | None => Ok(()),
+    }
 }
 
 /// Refuses to keep fewer versions than the limit.
@@ -195,6 +208,14 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Reje
     if workflow.max_keys_per_request == Some(0) {
         return Err(invalid(&format!("{field}.maxKeysPerRequest"), "it must be 1 or more"));
     }
+    if workflow.longest_undo_window() > Workflow::MAX_UNDO_WINDOW {
+        let detail = format!("it must be at most {}", Workflow::MAX_UNDO_WINDOW);
+        return Err(invalid(&format!("{field}.maxUndoWindow"), detail));
+    }
+    if workflow.default_undo_window > Some(workflow.longest_undo_window()) {
+        let detail = format!("it must be at most maxUndoWindow ({})", workflow.longest_undo_window());
+        return Err(invalid(&format!("{field}.defaultUndoWindow"), detail));
+    }
     if (1..=limit).contains(&workflow.min_approvers) {
         return Ok(());
     }
@@ -261,6 +282,15 @@ fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Re
                 &ancestor.path,
             ));
         }
+        for (field, own) in [
+            ("maxUndoWindow", own.max_undo_window),
+            ("defaultUndoWindow", own.default_undo_window),
+        ] {
+            if own > Some(floor.longest_undo_window()) {
+                let most = floor.longest_undo_window().to_string();
+                return Err(below_floor(&format!("workflow.{field}"), &most, &ancestor.path));
+            }
+        }
         let (Some(open), Some(wanted)) = (floor.channels, own.channels) else {
             continue;
         };
@@ -280,7 +310,7 @@ fn below_floor(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection 
 }
 
 /// Everything by which a change of `old` to `new` loosens governance. `ancestors` are those of the namespace.
-pub(crate) fn loosens(old: &ConfigNamespace, new: &Governance, ancestors: &Lineage) -> Vec<Loosening> {
+pub(crate) fn loosens(old: &ConfigNamespace, new: &Governance, ancestors: &Lineage, now: Timestamp) -> Vec<Loosening> {
     let before = &old.settings.governance;
     let mut renewed = old.clone();
     renewed.settings.governance.workflow = new.workflow;
@@ -312,7 +342,16 @@ pub(crate) fn loosens(old: &ConfigNamespace, new: &Governance, ancestors: &Linea
     lines
         .map(Loosening::said)
         .chain(looser_schema(before.schema.as_ref(), new.schema.as_ref()))
+        .chain(lifted_freeze(before.freeze.as_ref(), new.freeze.as_ref(), now))
         .collect()
+}
+
+fn lifted_freeze(before: Option<&Freeze>, after: Option<&Freeze>, now: Timestamp) -> Option<Loosening> {
+    before.filter(|before| before.is_lifted_by(after, now))?;
+    Some(match after {
+        Some(after) => Loosening::of_text("freeze is shortened", &(after.from, after.until)),
+        None => Loosening::said("freeze is lifted early".to_owned()),
+    })
 }
 
 /// What `lines` say, in the words of the one who writes the field. Who takes it away says nothing of what is inherited then, which
@@ -354,6 +393,7 @@ fn looser_workflow(was: Workflow, becomes: Workflow) -> impl Iterator<Item = Str
         Some(most) => format!("workflow.maxKeysPerRequest rises to {most}"),
         None => "workflow.maxKeysPerRequest is removed".to_owned(),
     };
+    let undo_window = becomes.longest_undo_window();
     let looser = [
         (most_keys(becomes) > most_keys(was)).then_some(more_keys),
         is_unreviewed.then(|| "workflow.requireApproval is switched off".to_owned()),
@@ -362,6 +402,7 @@ fn looser_workflow(was: Workflow, becomes: Workflow) -> impl Iterator<Item = Str
         is_instant.then(|| "workflow.rollback becomes instant".to_owned()),
         is_unsaid.then(|| "workflow.rollback may be instant below".to_owned()),
         (was.denies_warnings() && !becomes.denies_warnings()).then(|| "workflow.warnings becomes warn".to_owned()),
+        (undo_window > was.longest_undo_window()).then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
     ];
     looser.into_iter().flatten()
 }

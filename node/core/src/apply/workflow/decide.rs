@@ -7,7 +7,8 @@ use crate::apply::journal::{Journal, Transition};
 use crate::apply::steps::step;
 use crate::audit::AuditAction;
 use crate::namespace::{each, effective_workflow};
-use crate::outcome::Outcome;
+use crate::outcome::{Outcome, Rejection};
+use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestState, StepKind, Subject};
 use crate::reviewers::{Approvals, approvals};
 use crate::state::{Change, StateView};
@@ -38,6 +39,22 @@ pub(crate) fn decide<V: StateView>(
         approvals,
         waits_for_publisher,
     })
+}
+
+/// Those whose approval of `request` counts now; refuses it if they are too few.
+pub(crate) fn enough_approvers<V: StateView>(
+    context: &Context<'_, V>,
+    request: &mut PublishRequest,
+    lineage: &Lineage,
+) -> Step<Vec<Principal>, V> {
+    let approvals = decide(context, request, lineage)?.approvals;
+    if !approvals.are_enough() {
+        Err(Rejection::NotEnoughApprovals {
+            counted: u8::try_from(approvals.approvers.len()).unwrap_or(u8::MAX),
+            required: approvals.required,
+        })?;
+    }
+    Ok(approvals.approvers)
 }
 
 /// Why the request does not fit any more; none while its base is what it was.

@@ -2,7 +2,7 @@
 
 use crate::access::Action;
 use crate::apply::caller::Caller;
-use crate::apply::context::{Context, Lineage, Step, granting_groups, invalid, live_digest};
+use crate::apply::context::{Context, Lineage, Step, granting_groups, invalid};
 use crate::apply::governance::enact::{self, Enacted};
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::steps::step;
@@ -94,13 +94,7 @@ fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, g
     } = going;
     let namespace = &request.namespace;
     check_key_count(lineage, request.effective_changes().count())?;
-    let only = request.key().map(|key| context.live(namespace, key)).transpose()?;
-    let judged = Judged {
-        namespace,
-        lineage,
-        live: only.flatten().map_or(0, |version| version.number),
-    };
-    check(context, &judged, verdict)?;
+    check(context, &Judged::of_request(context, request, lineage)?, verdict)?;
     let (mut versions, mut changes) = (Vec::new(), Vec::new());
     for change in request.changes() {
         let (key, rules) = (change.key, rules_of(verdict, change.key));
@@ -113,7 +107,7 @@ fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, g
             check_not_final(context, lineage, key)?;
             check_protected(&rules, key, value)?;
         }
-        let live = only.map_or_else(|| context.live(namespace, key), Ok)?;
+        let live = context.live(namespace, key)?;
         let new = NewVersion {
             namespace,
             key,
@@ -126,12 +120,7 @@ fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, g
         };
         let version = publish(context, journal, lineage, new)?;
         versions.push((version.number, is_sensitive));
-        changes.push(AuditChange {
-            previous_version: live.map(|version| version.number),
-            new_version: Some(version.number),
-            previous_digest: live_digest(live.as_ref()),
-            new_digest: version.digest,
-        });
+        changes.push(AuditChange::of_versions(live.as_ref(), &version));
     }
     for (index, (version, is_sensitive)) in versions.into_iter().enumerate() {
         request.set_published(index, version, is_sensitive);

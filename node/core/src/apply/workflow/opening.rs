@@ -28,6 +28,7 @@ use crate::webhook::WebhookEvent;
 
 use super::publish::check_not_final;
 use super::spec::check_key_count;
+use super::terms::{self, check_terms};
 
 /// A request about to be opened. The caller may submit here; that is checked.
 pub(crate) struct Opening<'a> {
@@ -220,6 +221,11 @@ fn check_expected_version(key: &Proposed) -> Result<(), Rejection> {
 
 fn validate<V: StateView>(context: &Context<'_, V>, opening: &Opening<'_>, keys: &[Proposed]) -> Step<(), V> {
     check_key_count(opening.lineage, changed(keys).count())?;
+    check_terms(
+        terms::in_force(opening.spec.terms, opening.lineage),
+        opening.lineage,
+        context.time,
+    )?;
     let judged = Judged {
         namespace: opening.namespace,
         lineage: opening.lineage,
@@ -282,6 +288,9 @@ fn build<V: StateView>(
         is_sensitive: false,
         waits_for_publisher: effective_workflow(each(lineage)).waits_for_publisher(),
         key_states: Vec::new(),
+        terms: terms::in_force(spec.terms, lineage),
+        is_held: false,
+        undone: None,
     };
     request.set_key_states(states);
     request.digest = request.digest_of_changes(&cluster.cluster_id);

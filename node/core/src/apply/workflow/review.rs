@@ -5,11 +5,14 @@ use std::sync::Arc;
 
 use crate::access::Action;
 use crate::apply::caller::{Caller, check_channel, is_managed_from};
-use crate::apply::context::{Context, Step, bound, check_length, granting_groups, invalid_stamp, same_digest};
+use crate::apply::context::{
+    Context, Step, bound, check_length, check_may, granting_groups, invalid_stamp, same_digest,
+};
 use crate::apply::governance::identity::check_stays_a_person;
 use crate::apply::steps::step;
 use crate::digest::Digest;
 use crate::identity::Identity;
+use crate::ids::Timestamp;
 use crate::namespace::{Channel, ConfigNamespace};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
@@ -18,6 +21,8 @@ use crate::publish_request::{Decision, PublishRequest, RequestState, Step as Req
 use crate::reviewers::{contributed_as, has_approved, may_review, persons_of, review_action, told_from_the_others};
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
+
+use super::terms::check_not_held;
 
 /// One review of one request, verified to be about it.
 pub(crate) struct Review<'a> {
@@ -115,6 +120,26 @@ impl<'a> Review<'a> {
         }
         digest_is_the_requests(self)?;
         channel_is_open(self)
+    }
+
+    /// Refuses to publish values during a freeze or before their time.
+    pub(crate) fn check_not_held(&self, now: Timestamp) -> Result<(), Rejection> {
+        match self.request.subject {
+            Subject::Key(_) => check_not_held(self.request.terms.publish_at, &self.lineage, now),
+            Subject::Governance(_) => Ok(()),
+        }
+    }
+
+    /// Runs the checks on someone who undoes: a publisher, or the requester while they may still submit. Machines may. Returns
+    /// the groups that give them the right.
+    pub(crate) fn check_undoer(&self) -> Result<BTreeSet<Principal>, Rejection> {
+        let actor = &self.reviewer.actor;
+        let is_requester = self.identity.canonical(&self.request.requested_by) == actor.principal;
+        let action = if is_requester { Action::Submit } else { Action::Rollback };
+        check_may(actor, action, &self.lineage, &self.request.namespace)?;
+        digest_is_the_requests(self)?;
+        check_channel(&self.lineage, &self.reviewer, true)?;
+        Ok(granting_groups(actor, action, &self.lineage))
     }
 
     /// What a reviewer of this request must be allowed to do.

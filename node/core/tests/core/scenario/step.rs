@@ -7,17 +7,17 @@ use confman_core::cluster::{ClusterGovernance, StampKey};
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::identity::Identity;
-use confman_core::ids::{NamespacePath, Timestamp};
+use confman_core::ids::{NamespacePath, Period, Timestamp};
 use confman_core::namespace::{
-    Channels, Claim, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
-    SchemaReference, WarningMode, Workflow, governance_digest,
+    Channels, Claim, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SOAK_LABEL,
+    SchemaBinding, SchemaReference, WarningMode, Workflow, governance_digest,
 };
 use confman_core::principal::Principal;
 use confman_core::proposal::{
-    Command, DeclareNamespace, GovernCluster, Precondition, PutEntry, RaiseClusterVersion, RegisterStampKey,
-    ReleaseNamespace, RetireStampKey, SubmitRequest,
+    Command, DeclareNamespace, FailedRollout, GovernCluster, Precondition, PublishHeld, PutEntry, RaiseClusterVersion,
+    RegisterStampKey, ReleaseNamespace, RetireStampKey, SubmitRequest, UndoRollout,
 };
-use confman_core::publish_request::Decision;
+use confman_core::publish_request::{Decision, Terms};
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
 use confman_testing::builders::{
     KEY, caller, claim, cluster_id, initialise, key, nonce, path, request_id, reviewing, reviewing_over_http, seconds,
@@ -70,6 +70,19 @@ impl<'a> Step<'a> {
         self.option(name).map(|text| seconds(text.parse().expect("seconds")))
     }
 
+    fn period(&self, name: &str) -> Option<Period> {
+        self.option(name).map(|text| Period::parse(text).expect("a duration"))
+    }
+
+    /// `undo=1h auto-undo publish-at=SECONDS`
+    pub(super) fn terms(&self) -> Terms {
+        Terms {
+            undo_window: self.period("undo"),
+            auto_undo: self.has("auto-undo"),
+            publish_at: self.time("publish-at"),
+        }
+    }
+
     /// `aliases=LOGIN>PERSON,…`
     pub(super) fn aliases(&self) -> BTreeMap<Principal, Principal> {
         let pair = |text: &str| {
@@ -82,6 +95,11 @@ impl<'a> Step<'a> {
     pub(super) fn settings(&self) -> NamespaceSettings {
         NamespaceSettings {
             webhooks: self.webhooks(),
+            labels: self
+                .option("soak")
+                .map(|soak| (SOAK_LABEL.to_owned(), soak.to_owned()))
+                .into_iter()
+                .collect(),
             ..settings(self.governance())
         }
     }
@@ -113,6 +131,8 @@ impl<'a> Step<'a> {
                 "deny" => WarningMode::Deny,
                 _ => WarningMode::Warn,
             }),
+            default_undo_window: self.period("default-undo"),
+            max_undo_window: self.period("max-undo"),
         };
         (min_approvers.is_some() || own != Workflow::REVIEWED).then_some(own)
     }
@@ -138,6 +158,11 @@ impl<'a> Step<'a> {
                 None => SchemaBinding::Inline(text.to_owned()),
             }),
             history_retention: self.retention(),
+            freeze: self.has("frozen").then(|| Freeze {
+                from: self.time("from"),
+                until: self.time("until"),
+                reason: None,
+            }),
             ..Governance::inherited()
         };
         for role in Role::ALL {
@@ -183,6 +208,23 @@ impl<'a> Step<'a> {
             "rejects" => self.review(world, Decision::Reject),
             "withdraws" => self.review(world, Decision::Withdraw),
             "publishes" => self.review(world, Decision::Publish),
+            "undoes" => self.review(world, Decision::Undo),
+            "triggers" => Command::PublishHeld(PublishHeld {
+                request_id: request_id(self.target),
+                verdict: self.verdict_on(world),
+            }),
+            "fails" => Command::UndoRollout(UndoRollout {
+                request_id: request_id(self.target),
+                rollout: FailedRollout {
+                    namespace: path(self.or("in", "/payments")),
+                    digest: world
+                        .request(self.or("digest-of", self.target))
+                        .expect("a request")
+                        .digest,
+                    cause: "the canary crashes".to_owned(),
+                },
+                verdict: self.verdict_on(world),
+            }),
             "loses" => Command::WithdrawRequest(confman_core::proposal::WithdrawRequest {
                 request_id: request_id(self.target),
                 cause: confman_core::proposal::WithdrawCause::ObjectDeleted,
@@ -318,6 +360,7 @@ impl<'a> Step<'a> {
     fn submit(&self, world: &World) -> Command {
         let mut wanted = spec(self.or("to", "payments"), self.or("key", "rate"), self.or("value", "1"));
         wanted.expected_version = self.number("expecting");
+        wanted.terms = self.terms();
         wanted.on_behalf_of = self.list("for").into_iter().map(str::to_owned).collect();
         let mut statement = world.requester_statement(self.who, self.target, &wanted);
         self.or("object", self.target).clone_into(&mut statement.name);
@@ -353,7 +396,9 @@ impl<'a> Step<'a> {
         } else {
             reviewing(self.target, self.signed(statement))
         };
-        if let Command::ApproveRequest(review) | Command::PublishApproved(review) = &mut command {
+        if let Command::ApproveRequest(review) | Command::PublishApproved(review) | Command::UndoRequest(review) =
+            &mut command
+        {
             review.verdict = verdict;
         }
         command

@@ -1,7 +1,7 @@
 //! Parts of a namespace that are read and replaced on their own, and what another schema would break.
 
 use axum::body::Body;
-use confman_api::namespaces::{NamespaceView, RolesView, SchemaBindingView, WorkflowView};
+use confman_api::namespaces::{FreezeSettingView, NamespaceView, RolesView, SchemaBindingView, WorkflowView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::schema::{BrokenRequestView, SchemaReport};
 use confman_api::webhook::WebhooksView;
@@ -18,6 +18,7 @@ use crate::http::extract::call::storage_problem;
 use crate::http::response::reply;
 use crate::raft::validate::JudgeError;
 use crate::tasks::webhooks::status::webhooks_view;
+use crate::time::now;
 
 /// What behind the colon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +31,8 @@ pub(super) enum Part {
     Schema,
     /// The workflow.
     Workflow,
+    /// The freeze.
+    Freeze,
     /// The webhooks.
     Webhooks,
 }
@@ -38,7 +41,7 @@ impl Part {
     /// What one must be allowed to do to read it: how webhooks do is for those who can mend them.
     pub(super) const fn reading(self) -> Action {
         match self {
-            Self::Whole | Self::Roles | Self::Schema | Self::Workflow => Action::ReadPublished,
+            Self::Whole | Self::Roles | Self::Schema | Self::Workflow | Self::Freeze => Action::ReadPublished,
             Self::Webhooks => Action::Govern,
         }
     }
@@ -50,9 +53,10 @@ impl Part {
             "roles" => Ok(Self::Roles),
             "schema" => Ok(Self::Schema),
             "workflow" => Ok(Self::Workflow),
+            "freeze" => Ok(Self::Freeze),
             "webhooks" => Ok(Self::Webhooks),
             _ => {
-                let detail = "a namespace has the parts :settings, :roles, :schema, :workflow and :webhooks";
+                let detail = "a namespace has the parts :settings, :roles, :schema, :workflow, :freeze and :webhooks";
                 Err(Problem::new(ProblemType::NotFound, detail).field("path"))
             }
         }
@@ -65,7 +69,7 @@ pub(super) fn show(app: &App, part: Part, namespace: &ConfigNamespace) -> Result
     match part {
         Part::Whole => {
             let lineage = lineage(&app.reader.state().namespaces(), &namespace.path);
-            reply::json(&NamespaceView::within(namespace, &lineage))
+            reply::json(&NamespaceView::within(namespace, &lineage, now()))
         }
         Part::Roles => reply::json(&RolesView {
             roles: governance.roles.clone(),
@@ -75,6 +79,9 @@ pub(super) fn show(app: &App, part: Part, namespace: &ConfigNamespace) -> Result
         }),
         Part::Workflow => reply::json(&WorkflowView {
             workflow: governance.workflow,
+        }),
+        Part::Freeze => reply::json(&FreezeSettingView {
+            freeze: governance.freeze.clone(),
         }),
         Part::Webhooks => {
             let view = webhooks_view(app.reader.state(), namespace);
@@ -91,6 +98,7 @@ pub(super) fn over(part: Part, settings: &NamespaceSettings, bytes: &[u8]) -> Re
         Part::Roles => settings.governance.roles = body::parse_request::<RolesView>(bytes)?.roles,
         Part::Schema => settings.governance.schema = body::parse_request::<SchemaBindingView>(bytes)?.schema,
         Part::Workflow => settings.governance.workflow = body::parse_request::<WorkflowView>(bytes)?.workflow,
+        Part::Freeze => settings.governance.freeze = body::parse_request::<FreezeSettingView>(bytes)?.freeze,
         Part::Webhooks => settings.webhooks = body::parse_request::<WebhooksView>(bytes)?.webhooks,
     }
     Ok(settings)

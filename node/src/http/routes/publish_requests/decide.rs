@@ -1,4 +1,4 @@
-//! Decides about a publish request: approve, reject, withdraw, publish.
+//! Decides about a publish request: approve, reject, withdraw, publish, undo.
 
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
@@ -9,7 +9,7 @@ use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest, WithdrawCause, WithdrawRequest};
-use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use http::{Response, StatusCode};
 
 use super::super::write;
@@ -19,34 +19,24 @@ use crate::http::extract::body;
 use crate::http::extract::call::{Call, not_found, storage_problem};
 use crate::http::response::reply;
 
-/// What is decided.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Decided {
-    Approve,
-    Reject,
-    Withdraw,
-    Publish,
-}
-
-impl Decided {
-    fn parse(action: &str) -> Option<Self> {
-        match action {
-            "approve" => Some(Self::Approve),
-            "reject" => Some(Self::Reject),
-            "withdraw" => Some(Self::Withdraw),
-            "publish" => Some(Self::Publish),
-            _ => None,
-        }
+fn decision(action: &str) -> Option<Decision> {
+    match action {
+        "approve" => Some(Decision::Approve),
+        "reject" => Some(Decision::Reject),
+        "withdraw" => Some(Decision::Withdraw),
+        "publish" => Some(Decision::Publish),
+        "undo" => Some(Decision::Undo),
+        _ => None,
     }
 }
 
-/// `{id}/approve`, `/reject`, `/withdraw` or `/publish`.
+/// `{id}/approve`, `/reject`, `/withdraw`, `/publish` or `/undo`.
 pub async fn decide(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let behind = call.path().strip_prefix(PREFIX).unwrap_or("");
     let (id, action) = behind.split_once('/').unwrap_or((behind, ""));
     let id = target::request_id(id)?;
-    let decided = Decided::parse(action).ok_or_else(|| {
-        let detail = "a publish request takes approve, reject, withdraw and publish";
+    let decided = decision(action).ok_or_else(|| {
+        let detail = "a publish request takes approve, reject, withdraw, publish and undo";
         Problem::new(ProblemType::NotFound, detail).field("action")
     })?;
     let request = find(app, &id).await?;
@@ -104,19 +94,19 @@ async fn find(app: &App, id: &RequestId) -> Result<PublishRequest, Problem> {
 }
 
 /// An approval says what it approves; who takes back or says no need not.
-fn digest(decided: Decided, given: Option<Digest>, request: &PublishRequest) -> Result<Digest, Problem> {
+fn digest(decided: Decision, given: Option<Digest>, request: &PublishRequest) -> Result<Digest, Problem> {
     match (decided, given) {
         (_, Some(digest)) => Ok(digest),
-        (Decided::Reject | Decided::Withdraw, None) => Ok(request.digest),
-        (Decided::Approve | Decided::Publish, None) => {
+        (Decision::Reject | Decision::Withdraw, None) => Ok(request.digest),
+        (Decision::Approve | Decision::Publish | Decision::Undo, None) => {
             let detail = "digest is missing: name the content that you have seen, as the request's digest says";
             Err(Problem::new(ProblemType::InvalidBody, detail).field("digest"))
         }
     }
 }
 
-pub(super) fn command(decided: Decided, request_id: RequestId, review: AuthenticatedReview) -> Command {
-    if decided == Decided::Withdraw {
+pub(super) fn command(decided: Decision, request_id: RequestId, review: AuthenticatedReview) -> Command {
+    if decided == Decision::Withdraw {
         return Command::WithdrawRequest(WithdrawRequest {
             request_id,
             cause: WithdrawCause::ByActor(review),
@@ -128,8 +118,9 @@ pub(super) fn command(decided: Decided, request_id: RequestId, review: Authentic
         verdict: None,
     };
     match decided {
-        Decided::Approve => Command::ApproveRequest(review),
-        Decided::Publish => Command::PublishApproved(review),
-        Decided::Reject | Decided::Withdraw => Command::RejectRequest(review),
+        Decision::Approve => Command::ApproveRequest(review),
+        Decision::Publish => Command::PublishApproved(review),
+        Decision::Undo => Command::UndoRequest(review),
+        Decision::Reject | Decision::Withdraw => Command::RejectRequest(review),
     }
 }

@@ -9,7 +9,7 @@ use confman_core::access::Action;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, OpenRequest};
-use confman_core::publish_request::{KeyChange, Operation, RequestSpec};
+use confman_core::publish_request::{KeyChange, Operation, RequestSpec, Terms};
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueError};
 use http::header::LOCATION;
@@ -46,6 +46,11 @@ pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
         spec: RequestSpec {
             reason: asked.reason,
             on_behalf_of: asked.on_behalf_of,
+            terms: Terms {
+                undo_window: asked.undo_window,
+                auto_undo: asked.auto_undo,
+                publish_at: asked.publish_at,
+            },
             ..spec.ok_or_else(|| invalid_changes("changes is empty"))?
         },
         namespace: asked.namespace,
@@ -120,6 +125,9 @@ fn parse(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
         reason: one.reason,
         resubmits: one.resubmits,
         on_behalf_of: one.on_behalf_of,
+        undo_window: one.undo_window,
+        auto_undo: one.auto_undo,
+        publish_at: one.publish_at,
         ..ChangeSetBody::new(one.namespace)
     };
     Ok((set, false))

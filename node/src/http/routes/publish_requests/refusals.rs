@@ -1,13 +1,13 @@
-//! Why the caller may not approve, reject, publish or withdraw a request.
+//! Why the caller may not approve, reject, publish, withdraw or undo a request.
 
 use confman_api::publish_request::{RefusalView, RefusalsView};
 use confman_core::apply::decision_refusal;
 use confman_core::ids::LogPosition;
 use confman_core::proposal::{AuthenticatedReview, Proposal};
-use confman_core::publish_request::PublishRequest;
+use confman_core::publish_request::{Decision, PublishRequest};
 use confman_store::{ReadError, SnapshotView};
 
-use super::decide::{Decided, command};
+use super::decide::command;
 use crate::auth::credential::CredentialError;
 use crate::auth::known::Known;
 use crate::time::now;
@@ -46,9 +46,10 @@ pub(super) fn of(
         message: "to withdraw a governance change, apply the object's earlier spec again".to_owned(),
     });
     Ok(RefusalsView {
-        approve: refusal(Decided::Approve)?,
-        reject: refusal(Decided::Reject)?,
-        publish: refusal(Decided::Publish)?,
-        withdraw: refusal(Decided::Withdraw)?.or(needs_old_spec),
+        approve: refusal(Decision::Approve)?,
+        reject: refusal(Decision::Reject)?,
+        publish: refusal(Decision::Publish)?,
+        withdraw: refusal(Decision::Withdraw)?.or(needs_old_spec),
+        undo: refusal(Decision::Undo)?,
     })
 }

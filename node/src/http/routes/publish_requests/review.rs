@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use confman_api::diff::{DiffEntryView, DiffView};
 use confman_api::history::is_hidden;
-use confman_api::publish_request::ReviewView;
+use confman_api::publish_request::{ReviewView, WaitingView};
 use confman_core::cluster::{ClusterGovernance, ClusterRecord};
 use confman_core::diff::diff;
+use confman_core::hold::Hold;
 use confman_core::identity::Identity;
 use confman_core::json::pointer_token;
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
@@ -17,6 +18,7 @@ use confman_store::{ReadError, SnapshotView};
 use serde::Serialize;
 
 use crate::auth::access::lineage;
+use crate::time::now;
 
 /// What a reviewer needs to know of `request` at the moment of `view`.
 pub(super) fn of(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<ReviewView, ReadError> {
@@ -47,6 +49,8 @@ pub(super) fn of(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Re
         Subject::Key(_) => of_keys(view, request)?,
         Subject::Governance(change) => of_governance(view, request, change, cluster.as_deref())?,
     };
+    let may_wait = request.spec().is_some() && !request.state.is_final();
+    let hold = Hold::of(request.terms.publish_at, &lineage, now()).filter(|_| may_wait);
     Ok(ReviewView {
         diff,
         last_version,
@@ -55,6 +59,7 @@ pub(super) fn of(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Re
         eligible_approvers,
         outdated_keys,
         impact: None,
+        waiting: hold.map(WaitingView::of),
         refusals: None,
     })
 }

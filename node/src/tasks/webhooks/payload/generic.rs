@@ -18,6 +18,7 @@ pub(super) fn body(facts: &EventFacts) -> Value {
         state,
         actor,
         digest,
+        cause,
     } = facts;
     let data = [
         ("eventId", Some(json!(event_id))),
@@ -30,6 +31,7 @@ pub(super) fn body(facts: &EventFacts) -> Value {
         ("state", state.as_ref().map(|state| json!(state))),
         ("actor", Some(json!(actor))),
         ("digest", digest.as_ref().map(|digest| json!(digest))),
+        ("cause", cause.as_ref().map(|cause| json!(cause))),
     ];
     let data = data
         .into_iter()

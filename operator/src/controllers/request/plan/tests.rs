@@ -69,6 +69,9 @@ fn known(state: RequestState, steps: &[(StepKind, &str)]) -> View {
         }),
         value: None,
         key_states: Vec::new(),
+        terms: confman_api::publish_request::Terms::default(),
+        is_held: false,
+        undone: None,
         spec_digest: Digest::ZERO,
         digest: Digest::parse(DIGEST).expect("a digest"),
         base_version: 0,
@@ -84,6 +87,7 @@ fn known(state: RequestState, steps: &[(StepKind, &str)]) -> View {
     });
     let request = request.expect("a view");
     let review = ReviewView {
+        waiting: None,
         diff: serde_json::from_str(
             r#"{"entries":[{"op":"add","path":"","value":"v2"}],"truncated":false,"masked":false}"#,
         )

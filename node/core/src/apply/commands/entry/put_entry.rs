@@ -9,6 +9,7 @@ use crate::apply::context::{
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::validation::{Judged, check, check_protected};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish};
+use crate::apply::workflow::terms::check_not_held;
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
 use crate::entry::VersionHead;
@@ -100,15 +101,11 @@ pub(crate) fn write<V: StateView>(
     new: NewVersion<'_>,
     (live, by): (Option<&VersionHead>, WrittenBy),
 ) -> Step<Accepted, V> {
+    check_not_held(None, lineage, context.time)?;
     let mut journal = Journal::new(context);
     let (namespace, key) = (new.namespace, new.key);
     let version = publish(context, &mut journal, lineage, new)?;
-    let change = AuditChange {
-        previous_version: live.map(|version| version.number),
-        new_version: Some(version.number),
-        previous_digest: live_digest(live),
-        new_digest: version.digest,
-    };
+    let change = AuditChange::of_versions(live, &version);
     let groups = granting_groups(&caller.actor, Action::Publish, lineage);
     let transition = Transition::new(by.action, caller.principal(), namespace).by(caller, groups);
     journal.record(transition.key(key).change(change).comment(by.comment.as_deref()));

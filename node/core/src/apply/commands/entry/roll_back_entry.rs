@@ -13,7 +13,7 @@ use crate::apply::workflow::publish::{NewVersion, check_not_final};
 use crate::audit::AuditAction;
 use crate::namespace::{each, effective_workflow};
 use crate::proposal::RollBackEntry;
-use crate::publish_request::{Operation, RequestSpec};
+use crate::publish_request::{Operation, RequestSpec, Terms};
 use crate::state::StateView;
 use crate::webhook::WebhookEvent;
 
@@ -89,5 +89,6 @@ fn spec(command: &RollBackEntry) -> RequestSpec {
         to_version: Some(command.to_version),
         draft: None,
         more: Vec::new(),
+        terms: Terms::default(),
     }
 }

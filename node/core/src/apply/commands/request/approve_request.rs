@@ -1,4 +1,4 @@
-//! Counts one person's approval; the last one needed publishes, unless a publisher is waited for or the base has moved.
+//! Counts one person's approval; the last one needed publishes, unless it waits for a publisher or a hold, or its base has moved.
 
 use crate::apply::Accepted;
 use crate::apply::context::{Context, Step};
@@ -7,6 +7,7 @@ use crate::apply::workflow::decide::{Decided, check_base, decide, supersede};
 use crate::apply::workflow::go_live::{GoingLive, Publisher, go_live};
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
+use crate::hold::Hold;
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
 use crate::publish_request::{Decision, RequestState, StepKind};
@@ -46,7 +47,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let transition = Transition::new(AuditAction::RequestApproved, reviewer.principal(), &request.namespace);
     journal.record(transition.by(&reviewer, groups).of_request(&request).comment(comment));
     journal.tell(context, &lineage, WebhookEvent::Approved)?;
-    if approvals.are_enough() && !waits_for_publisher {
+    let is_ready = approvals.are_enough() && !waits_for_publisher;
+    // Governance is never held: lifting a freeze is such a change.
+    let hold = request
+        .spec()
+        .and_then(|_| Hold::of(request.terms.publish_at, &lineage, context.time));
+    request.is_held = is_ready && hold.is_some();
+    if is_ready && !request.is_held {
         let publisher = approvals.approvers.last().unwrap_or(&request.requested_by).clone();
         go_live(
             context,

@@ -4,10 +4,10 @@ use crate::access::Action;
 use crate::apply::Accepted;
 use crate::apply::context::{Context, Step, check_may};
 use crate::apply::journal::Journal;
-use crate::apply::workflow::decide::{check_base, decide, supersede};
+use crate::apply::workflow::decide::{check_base, enough_approvers, supersede};
 use crate::apply::workflow::go_live::{GoingLive, Publisher, go_live};
 use crate::apply::workflow::review::Review;
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
 use crate::publish_request::{Decision, StepKind};
 use crate::state::{Change, StateView};
@@ -24,6 +24,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         &review.lineage,
         &review.request.namespace,
     )?;
+    review.check_not_held(context.time)?;
     if let Some(note) = check_base(context, &review.request)? {
         return Ok(supersede(context, review, &note));
     }
@@ -34,13 +35,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         lineage,
         ..
     } = review;
-    let approvals = decide(context, &mut request, &lineage)?.approvals;
-    if !approvals.are_enough() {
-        Err(Rejection::NotEnoughApprovals {
-            counted: u8::try_from(approvals.approvers.len()).unwrap_or(u8::MAX),
-            required: approvals.required,
-        })?;
-    }
+    let approvers = enough_approvers(context, &mut request, &lineage)?;
     let mut journal = Journal::new(context);
     go_live(
         context,
@@ -49,7 +44,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
             request: &mut request,
             lineage: &lineage,
             publisher: Publisher::ByHand(&reviewer, comment),
-            approvers: approvals.approvers,
+            approvers,
             verdict: command.verdict.as_ref(),
         },
     )?;

@@ -1,0 +1,105 @@
+//! Publishes an approved request at its `publishAt` or after a freeze. Base, approvers and schemas are checked again.
+//!
+//! A request that fails them ends. Left open, it would be published at a time that nobody chose, once it fits again.
+
+use crate::apply::Accepted;
+use crate::apply::context::{Context, Lineage, Step, Stop};
+use crate::apply::journal::{Journal, Transition};
+use crate::apply::steps::step;
+use crate::apply::workflow::decide::{check_base, enough_approvers};
+use crate::apply::workflow::go_live::{GoingLive, Publisher, go_live};
+use crate::audit::AuditAction;
+use crate::hold::is_due;
+use crate::outcome::{Outcome, Rejection};
+use crate::principal::Principal;
+use crate::proposal::PublishHeld;
+use crate::publish_request::{PublishRequest, RequestState, StepKind};
+use crate::stamp::ReviewStatement;
+use crate::state::{Change, StateView};
+use crate::verdict::Verdict;
+use crate::webhook::WebhookEvent;
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> Step<Accepted, V> {
+    let request = context.request(&command.request_id)?;
+    let lineage = context.existing_lineage(&request.namespace)?;
+    let is_held = request.state == RequestState::Approved && request.is_held;
+    if !is_held || !is_due(request.terms.publish_at, &lineage, context.time) {
+        return Ok(Accepted::unchanged(Outcome::Request(Box::new(request))));
+    }
+    let published = match check_base(context, &request) {
+        Ok(None) => publish(context, request.clone(), &lineage, command.verdict.as_ref()),
+        Ok(Some(note)) => return end(context, request, &lineage, &note),
+        Err(stop) => Err(stop),
+    };
+    match published {
+        // The leader validates again.
+        Err(Stop::Rejected(Rejection::VerdictOutdated)) => published,
+        Err(Stop::Rejected(rejection)) => end(context, request, &lineage, &cause(&rejection)),
+        Ok(_) | Err(Stop::Fault(_)) => published,
+    }
+}
+
+fn publish<V: StateView>(
+    context: &Context<'_, V>,
+    mut request: PublishRequest,
+    lineage: &Lineage,
+    verdict: Option<&Verdict>,
+) -> Step<Accepted, V> {
+    let approvers = enough_approvers(context, &mut request, lineage)?;
+    let publisher = approvers.last().unwrap_or(&request.requested_by).clone();
+    let mut journal = Journal::new(context);
+    let going = GoingLive {
+        request: &mut request,
+        lineage,
+        publisher: Publisher::LastApprover(&publisher),
+        approvers,
+        verdict,
+    };
+    go_live(context, &mut journal, going)?;
+    journal.put(Change::PutRequest(Box::new(request.clone())));
+    Ok(journal.accept(Outcome::Request(Box::new(request))))
+}
+
+/// Names keys and rules but no value, since webhooks get it too.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the others say enough, and quote no value"
+)]
+fn cause(rejection: &Rejection) -> String {
+    let list = |found: Vec<String>| found.join(", ");
+    match rejection {
+        Rejection::ValidationFailed { violations } => {
+            let found = violations
+                .iter()
+                .map(|it| format!("{} at {:?}", it.keyword, it.pointer));
+            format!("it violates the schema: {}", list(found.collect()))
+        }
+        Rejection::WarningsDenied { warnings } => {
+            let found = warnings.iter().map(|it| format!("{} for {}", it.code, it.key));
+            format!("workflow.warnings is deny: {}", list(found.collect()))
+        }
+        other => other.to_string(),
+    }
+}
+
+fn end<V: StateView>(
+    context: &Context<'_, V>,
+    mut request: PublishRequest,
+    lineage: &Lineage,
+    cause: &str,
+) -> Step<Accepted, V> {
+    let mut note = format!("not published when due: {cause}");
+    note.truncate(note.floor_char_boundary(ReviewStatement::MAX_COMMENT_BYTES));
+    let system = Principal::courier();
+    request.state = RequestState::Superseded;
+    request
+        .steps
+        .push(step(context, StepKind::Superseded, &system, Some(&note)));
+    let mut journal = Journal::new(context);
+    let transition = Transition::new(AuditAction::RequestSuperseded, &system, &request.namespace);
+    journal.record(transition.of_request(&request).comment(Some(&note)));
+    // Nobody is waiting for an answer, so this is how people learn of it.
+    journal.tell(context, lineage, WebhookEvent::Rejected)?;
+    journal.put(Change::PutRequest(Box::new(request.clone())));
+    Ok(journal.accept(Outcome::Request(Box::new(request))))
+}

@@ -1,0 +1,47 @@
+//! Undoes a request whose rollout failed, if its reviewers allowed that. It is the operator's only way to change a value.
+
+use crate::access::Role;
+use crate::apply::Accepted;
+use crate::apply::context::{Context, Step, check_length, same_digest};
+use crate::apply::workflow::undo::{Undo, unavailable, undo};
+use crate::principal::Principal;
+use crate::proposal::{FailedRollout, UndoRollout};
+use crate::stamp::ReviewStatement;
+use crate::state::StateView;
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollout) -> Step<Accepted, V> {
+    let FailedRollout {
+        namespace,
+        digest,
+        cause,
+    } = &command.rollout;
+    check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
+    let request = context.request(&command.request_id)?;
+    same_digest(request.digest, *digest)?;
+    if !request.terms.auto_undo {
+        Err(unavailable("it was approved without autoUndo"))?;
+    }
+    if request.namespace != *namespace {
+        let own = &request.namespace;
+        Err(unavailable(format!(
+            "it changed {own}, and the rollout that failed belongs to {namespace}"
+        )))?;
+    }
+    let lineage = context.existing_lineage(namespace)?;
+    let viewers = lineage
+        .first()
+        .and_then(|own| own.settings.governance.roles.get(&Role::Viewer));
+    if !viewers.is_some_and(|viewers| viewers.contains(&Principal::courier())) {
+        Err(unavailable(format!("{namespace} has no projection, and so no rollout")))?;
+    }
+    undo(
+        context,
+        Undo {
+            request,
+            lineage: &lineage,
+            by: None,
+            comment: Some(cause),
+            verdict: command.verdict.as_ref(),
+        },
+    )
+}

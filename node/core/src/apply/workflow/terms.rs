@@ -1,0 +1,71 @@
+//! Validates the undo window and the schedule of a request, and refuses to publish during a hold.
+
+use crate::apply::context::{Lineage, invalid};
+use crate::hold::Hold;
+use crate::ids::{Period, Timestamp};
+use crate::namespace::{SOAK_LABEL, each, effective_workflow};
+use crate::outcome::Rejection;
+use crate::publish_request::Terms;
+
+/// `asked` with the namespace's default undo window filled in.
+pub(crate) fn in_force(asked: Terms, lineage: &Lineage) -> Terms {
+    let workflow = effective_workflow(each(lineage));
+    let default = workflow
+        .default_undo_window
+        .map(|window| window.min(workflow.longest_undo_window()));
+    Terms {
+        undo_window: asked.undo_window.or(default).filter(|window| *window > Period::ZERO),
+        ..asked
+    }
+}
+
+/// Refuses terms that cannot be kept in the first namespace of `lineage`.
+pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
+    let workflow = effective_workflow(each(lineage));
+    let longest = workflow.longest_undo_window();
+    if let Some(window) = terms.undo_window.filter(|window| *window > longest) {
+        let fix = if longest == Period::ZERO { "remove" } else { "shorten" };
+        let detail = format!("{window} is longer than workflow.maxUndoWindow ({longest}); {fix} it");
+        return Err(invalid("undoWindow", detail));
+    }
+    if terms.auto_undo {
+        let missing = || invalid("autoUndo", "it needs an undo window; set undoWindow, such as 1h");
+        check_outlasts_soak(terms.undo_window.ok_or_else(missing)?, lineage)?;
+    }
+    let detail = match terms.publish_at {
+        Some(time) if time <= now => {
+            format!("{time} is in the past; give a later time, or remove it to publish on approval")
+        }
+        Some(_) if workflow.waits_for_publisher() => {
+            "workflow.publish is manual, so a publisher chooses the time; remove it".to_owned()
+        }
+        Some(_) | None => return Ok(()),
+    };
+    Err(invalid("publishAt", detail))
+}
+
+fn check_outlasts_soak(window: Period, lineage: &Lineage) -> Result<(), Rejection> {
+    let label = lineage.first().and_then(|own| own.settings.labels.get(SOAK_LABEL));
+    match label.and_then(|soak| Period::parse(soak).ok()) {
+        Some(soak) if window <= soak => Err(invalid(
+            "undoWindow",
+            format!(
+                "{window} would end during the rollout, whose stages soak for {soak}; lengthen it, or remove autoUndo"
+            ),
+        )),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Refuses to publish during a freeze, or before `publish_at`.
+pub(crate) fn check_not_held(
+    publish_at: Option<Timestamp>,
+    lineage: &Lineage,
+    now: Timestamp,
+) -> Result<(), Rejection> {
+    Hold::of(publish_at, lineage, now).map_or(Ok(()), |hold| {
+        Err(Rejection::Frozen {
+            detail: hold.to_string(),
+        })
+    })
+}

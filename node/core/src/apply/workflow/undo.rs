@@ -1,0 +1,136 @@
+//! Restores what a published request replaced. Its reviewers approved this with its undo window.
+
+use std::collections::BTreeSet;
+
+use crate::apply::Accepted;
+use crate::apply::caller::Caller;
+use crate::apply::context::{Context, Lineage, Step, check_names_no_namespace, retained};
+use crate::apply::journal::{Journal, Transition};
+use crate::apply::validation::{Judged, check_protected, check_schemas, rules_of};
+use crate::audit::{AuditAction, AuditChange};
+use crate::namespace::{each, effective_workflow};
+use crate::outcome::{Outcome, Rejection};
+use crate::principal::Principal;
+use crate::publish_request::{PublishRequest, RequestedChange, Undone};
+use crate::state::{Change, StateView};
+use crate::verdict::Verdict;
+use crate::webhook::WebhookEvent;
+
+use super::publish::{NewVersion, check_not_final, publish};
+
+/// An undo by somebody who is entitled to it.
+pub(crate) struct Undo<'a> {
+    pub(crate) request: PublishRequest,
+    pub(crate) lineage: &'a Lineage,
+    /// The caller and the groups that give them the right; none for the operator.
+    pub(crate) by: Option<(&'a Caller, BTreeSet<Principal>)>,
+    pub(crate) comment: Option<&'a str>,
+    pub(crate) verdict: Option<&'a Verdict>,
+}
+
+pub(crate) fn unavailable(detail: impl Into<String>) -> Rejection {
+    Rejection::UndoUnavailable { detail: detail.into() }
+}
+
+/// Refuses a request that has no undo window, has used or outlived it, or has a key that was published again.
+pub(crate) fn check_available<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+) -> Step<(), V> {
+    const INSTEAD: &str = "submit a revert for review instead";
+    if let Some(undone) = &request.undone {
+        Err(unavailable(format!("{} undid it at {}", undone.by, undone.at)))?;
+    }
+    let nothing = || unavailable(format!("it is {} and has published no value", request.state));
+    let published_at = request.published_at().ok_or_else(nothing)?;
+    let none = || unavailable(format!("it was approved without an undoWindow; {INSTEAD}"));
+    let window = request.terms.undo_window.ok_or_else(none)?;
+    // The stricter policy applies, as it does to approvals.
+    let end = window
+        .min(effective_workflow(each(lineage)).longest_undo_window())
+        .after(published_at);
+    if context.time >= end {
+        Err(unavailable(format!("its undo window ended at {end}; {INSTEAD}")))?;
+    }
+    for change in request.changes() {
+        let last = context.last_version(&request.namespace, change.key)?;
+        if Some(last) != change.published_version {
+            let key = change.key;
+            Err(unavailable(format!(
+                "{key} has changed since, to version {last}; submit the values that you want for review"
+            )))?;
+        }
+    }
+    Ok(())
+}
+
+/// Restores every key in this one log entry, or none. A freeze does not stop it, and neither do warnings.
+pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> Step<Accepted, V> {
+    let (request, lineage) = (&undo.request, undo.lineage);
+    let by = undo
+        .by
+        .as_ref()
+        .map_or_else(Principal::courier, |(caller, _)| caller.principal().clone());
+    if request.undone.as_ref().is_some_and(|undone| undone.by == by) {
+        return Ok(Accepted::unchanged(Outcome::Request(Box::new(undo.request))));
+    }
+    check_available(context, request, lineage)?;
+    check_schemas(context, &Judged::of_request(context, request, lineage)?, undo.verdict)?;
+    let mut transition = Transition::new(AuditAction::ConfigRolledBack, &by, &request.namespace);
+    if let Some((caller, groups)) = &undo.by {
+        transition = transition.by(caller, groups.clone());
+    }
+    let transition = transition.of_request(request).comment(undo.comment);
+    let mut journal = Journal::new(context);
+    for (position, requested) in (1..).zip(request.effective_changes()) {
+        let change = restore(context, &mut journal, &undo, (&requested, &by))?;
+        journal.record(transition.clone().of_change(&requested, position).change(change));
+    }
+    journal.tell(context, lineage, WebhookEvent::RolledBack)?;
+    let request = Box::new(PublishRequest {
+        undone: Some(Box::new(Undone {
+            by,
+            at: context.time,
+            position: context.at,
+            comment: undo.comment.map(str::to_owned),
+        })),
+        ..undo.request
+    });
+    journal.put(Change::PutRequest(request.clone()));
+    Ok(journal.accept(Outcome::Request(request)))
+}
+
+/// Publishes the base version of one key again. Retention keeps it, since it is the one before the last.
+fn restore<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    undo: &Undo<'_>,
+    (requested, by): (&RequestedChange<'_>, &Principal),
+) -> Step<AuditChange, V> {
+    let (namespace, key) = (&undo.request.namespace, requested.key);
+    let (value, was_sensitive) = match requested.base_version {
+        0 => (None, false),
+        number => retained(context, namespace, key, number).map(|base| (base.value, base.is_sensitive))?,
+    };
+    let rules = rules_of(undo.verdict, key);
+    if let Some(value) = &value {
+        check_names_no_namespace(context, namespace, key)?;
+        check_not_final(context, undo.lineage, key)?;
+        check_protected(&rules, key, value)?;
+    }
+    let live = context.live(namespace, key)?;
+    let published = retained(context, namespace, key, requested.base_version + 1)?;
+    let new = NewVersion {
+        namespace,
+        key,
+        live: live.map_or(0, |version| version.number),
+        value,
+        published_by: by,
+        request_id: Some(&undo.request.id),
+        approvers: published.approvers,
+        is_sensitive: was_sensitive || rules.hidden(),
+    };
+    let version = publish(context, journal, undo.lineage, new)?;
+    Ok(AuditChange::of_versions(live.as_ref(), &version))
+}

@@ -1,0 +1,65 @@
+//! What keeps an approved request from being published yet: its schedule, or a freeze.
+
+use std::fmt;
+use std::sync::Arc;
+
+use crate::ids::{NamespacePath, Timestamp};
+use crate::namespace::{ConfigNamespace, Freeze, each, effective_workflow};
+
+/// Why a change is not published now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Hold<'a> {
+    /// Its `publishAt` is still to come.
+    Scheduled(Timestamp),
+    /// This namespace, its own or an ancestor, is frozen now or at its `publishAt`.
+    Frozen(&'a NamespacePath, &'a Freeze),
+}
+
+impl<'a> Hold<'a> {
+    /// What holds a change of the first namespace of `lineage` at `now`.
+    pub fn of(publish_at: Option<Timestamp>, lineage: &'a [Arc<ConfigNamespace>], now: Timestamp) -> Option<Self> {
+        let later = publish_at.filter(|time| *time > now);
+        let frozen = freeze_at(lineage, later.unwrap_or(now));
+        frozen
+            .map(|(path, freeze)| Self::Frozen(path, freeze))
+            .or(later.map(Self::Scheduled))
+    }
+
+    /// When it ends; none for a freeze that lasts until it is lifted.
+    pub const fn until(self) -> Option<Timestamp> {
+        match self {
+            Self::Scheduled(time) => Some(time),
+            Self::Frozen(_, freeze) => freeze.until,
+        }
+    }
+}
+
+impl fmt::Display for Hold<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Scheduled(time) => write!(formatter, "it is scheduled for {time}"),
+            Self::Frozen(path, Freeze { until, reason, .. }) => {
+                match until {
+                    Some(until) => write!(formatter, "{path} is frozen until {until}")?,
+                    None => write!(formatter, "{path} is frozen until its admins lift the freeze")?,
+                }
+                reason
+                    .as_ref()
+                    .map_or(Ok(()), |reason| write!(formatter, " ({reason})"))
+            }
+        }
+    }
+}
+
+/// Of the freezes in `lineage` that cover `time`, the one that ends last. `inherit: false` does not cut them.
+pub fn freeze_at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<(&NamespacePath, &Freeze)> {
+    each(lineage)
+        .filter_map(|namespace| Some((&namespace.path, namespace.settings.governance.freeze.as_ref()?)))
+        .filter(|(_, freeze)| freeze.covers(time))
+        .max_by_key(|(_, freeze)| (freeze.until.is_none(), freeze.until))
+}
+
+/// True if the leader publishes a held request at `now`: nothing holds it, and the workflow has not become manual since.
+pub fn is_due(publish_at: Option<Timestamp>, lineage: &[Arc<ConfigNamespace>], now: Timestamp) -> bool {
+    Hold::of(publish_at, lineage, now).is_none() && !effective_workflow(each(lineage)).waits_for_publisher()
+}

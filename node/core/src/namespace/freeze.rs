@@ -1,0 +1,37 @@
+//! A time during which a namespace and its descendants publish nothing.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::Timestamp;
+
+/// A change freeze. Approved requests wait for its end, direct writes are refused, and undo still works.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Freeze {
+    /// When it starts; none: at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from: Option<Timestamp>,
+    /// When it ends; none: when it is lifted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub until: Option<Timestamp>,
+    /// Shown to everybody whose change waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+impl Freeze {
+    /// Longest reason in bytes.
+    pub const MAX_REASON_BYTES: usize = 256;
+
+    /// True if nothing may be published at `time`.
+    pub fn covers(&self, time: Timestamp) -> bool {
+        self.from.is_none_or(|from| from <= time) && self.until.is_none_or(|until| time < until)
+    }
+
+    /// True if replacing it with `new` at `now` unfreezes a time that is still to come.
+    pub(crate) fn is_lifted_by(&self, new: Option<&Self>, now: Timestamp) -> bool {
+        let start = self.from.map_or(now, |from| from.max(now));
+        let lasts = |new: &Self| new.until.is_none() || (self.until.is_some() && new.until >= self.until);
+        self.covers(start) && !new.is_some_and(|new| new.covers(start) && lasts(new))
+    }
+}

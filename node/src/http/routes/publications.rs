@@ -1,0 +1,131 @@
+//! Which log entries changed what a projection shows, so that the operator knows whose change it is rolling out.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::ops::RangeInclusive;
+
+use axum::body::Body;
+use confman_api::internal::Items;
+use confman_api::limits;
+use confman_api::problem::Problem;
+use confman_api::projection::Publication;
+use confman_api::publish_request::ObjectView;
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::state::StateView as _;
+use confman_store::{ReadError, SnapshotView};
+use http::Response;
+
+use super::effective::layers;
+use super::projection::{check_projected, namespace};
+use crate::http::App;
+use crate::http::extract::call::{Call, bad_parameter};
+use crate::http::response::reply;
+
+/// Versions of one key that are read, the newest first. Whatever is older was replaced long ago.
+const MAX_VERSIONS: usize = 64;
+
+/// The publications in a range of the log, oldest first.
+pub(in crate::http) async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+    let index = |name| {
+        let index = call.parameter(name).and_then(|text| text.parse::<u64>().ok());
+        index.ok_or_else(|| bad_parameter(name, "must be a log index"))
+    };
+    let range = index("after")?.saturating_add(1)..=index("upTo")?;
+    let (namespace, is_effective) = (namespace(call)?, call.flag("effective")?);
+    app.caught_up().await?;
+    check_projected(app.reader.state(), &namespace)?;
+    let items = app.list(move |view| {
+        let layers = if is_effective {
+            layers(view, &namespace)
+        } else {
+            vec![namespace]
+        };
+        publications(view, &layers, &range)
+    });
+    reply::json(&Items { items: items.await? })
+}
+
+fn publications(
+    view: &SnapshotView<'_>,
+    layers: &[NamespacePath],
+    range: &RangeInclusive<u64>,
+) -> Result<Vec<Publication>, ReadError> {
+    let mut found = BTreeMap::new();
+    for (layer, namespace) in layers.iter().enumerate() {
+        if view.content_revision(namespace)? < *range.start() {
+            continue;
+        }
+        let live = view.live_keys(namespace, "", limits::VIEW.value)?;
+        for key in live
+            .into_iter()
+            .chain(view.deleted_keys(namespace, limits::VIEW.value)?)
+        {
+            let mut before = None;
+            for age in 0..MAX_VERSIONS {
+                let version = view.versions(namespace, &key, before, 1)?.items.pop();
+                let Some(version) = version.filter(|version| version.position.index >= *range.start()) else {
+                    break;
+                };
+                if age == 0 && is_overridden(view, (layers, layer), &key)? {
+                    break;
+                }
+                before = Some(version.number);
+                let index = version.position.index;
+                if range.contains(&index) {
+                    let publication = match found.entry(index) {
+                        Entry::Occupied(known) => known.into_mut(),
+                        Entry::Vacant(place) => place.insert(publication(view, version)?),
+                    };
+                    publication.is_replaced |= age > 0;
+                }
+            }
+        }
+    }
+    Ok(found.into_values().collect())
+}
+
+/// True if the view shows another namespace's value of `key`, whatever the one at `layer` holds.
+fn is_overridden(
+    view: &SnapshotView<'_>,
+    (layers, layer): (&[NamespacePath], usize),
+    key: &ConfigKey,
+) -> Result<bool, ReadError> {
+    let Some(shown) = view.effective_version(layers, key)? else {
+        return Ok(false);
+    };
+    let is_final = view
+        .described_entry(&shown.namespace, key)?
+        .is_some_and(|entry| entry.meta.is_final);
+    let place = layers.iter().position(|namespace| *namespace == shown.namespace);
+    Ok(place.is_some_and(|place| place < layer || (place > layer && is_final)))
+}
+
+fn publication(view: &SnapshotView<'_>, version: Version) -> Result<Publication, ReadError> {
+    let request = version
+        .request_id
+        .as_ref()
+        .map(|id| view.request(id))
+        .transpose()?
+        .flatten();
+    let index = version.position.index;
+    let undone_at = request
+        .as_ref()
+        .and_then(|request| request.undone.as_ref())
+        .map(|undone| undone.position.index);
+    let is_undo = undone_at == Some(index);
+    Ok(Publication {
+        index,
+        namespace: version.namespace,
+        request_id: version.request_id,
+        digest: request.as_ref().map(|request| request.digest),
+        is_undo,
+        is_undone: undone_at > Some(index),
+        is_replaced: false,
+        auto_undo: !is_undo && request.as_ref().is_some_and(|request| request.terms.auto_undo),
+        object: request.and_then(|request| request.object).map(|object| ObjectView {
+            kubernetes_namespace: object.kubernetes_namespace,
+            name: object.name,
+        }),
+    })
+}

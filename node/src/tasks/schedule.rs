@@ -1,0 +1,154 @@
+//! The leader publishes approved requests when their `publishAt` has come and no freeze holds them.
+//!
+//! All that it needs is replicated, so a new leader carries on at once. The state machine checks the time again and publishes a
+//! request only once, so proposing early or twice changes nothing.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use confman_core::causes::with_causes;
+use confman_core::hold::is_due;
+use confman_core::ids::{NamespacePath, RequestId, Timestamp};
+use confman_core::outcome::Rejection;
+use confman_core::proposal::{Command, PublishHeld};
+use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::state::StateView as _;
+use confman_store::{ReadError, SnapshotView, StateReader};
+use futures::StreamExt as _;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use crate::auth::access::lineage;
+use crate::raft::propose::Proposer;
+use crate::time::now;
+
+/// Time between two checks.
+const INTERVAL: Duration = Duration::from_millis(200);
+/// How long a request is left alone when the leader refuses to validate it, or when it turns out not to be held.
+const BACKOFF: Duration = Duration::from_secs(10);
+/// Namespaces that are published at once. Within one, requests go in order.
+const CONCURRENCY: usize = 64;
+
+/// What never changes about an approved request, so that it is read only once while it waits.
+struct Waiting {
+    namespace: NamespacePath,
+    publish_at: Option<Timestamp>,
+    submitted_at: Option<Timestamp>,
+    /// It was submitted for manual publishing.
+    is_manual: bool,
+    retry_at: Option<Instant>,
+}
+
+impl Waiting {
+    fn of(request: PublishRequest) -> Self {
+        Self {
+            publish_at: request.terms.publish_at,
+            submitted_at: request.steps.first().map(|step| step.at),
+            is_manual: request.waits_for_publisher,
+            namespace: request.namespace,
+            retry_at: None,
+        }
+    }
+}
+
+/// The approved requests.
+#[derive(Default)]
+struct Schedule(BTreeMap<RequestId, Waiting>);
+
+impl Schedule {
+    /// The requests to publish now, by namespace, the earliest first.
+    fn due(&mut self, view: &SnapshotView<'_>) -> Result<Vec<Vec<RequestId>>, ReadError> {
+        let mut known = std::mem::take(&mut self.0);
+        for id in view.request_ids(RequestState::Approved)? {
+            let waiting = match known.remove(&id) {
+                Some(waiting) => Some(waiting),
+                None => view.request(&id)?.map(Waiting::of),
+            };
+            self.0.extend(waiting.map(|waiting| (id, waiting)));
+        }
+        let (time, instant) = (now(), Instant::now());
+        let mut due = BTreeMap::<_, Vec<_>>::new();
+        for (id, waiting) in &mut self.0 {
+            if waiting.is_manual
+                || waiting.retry_at > Some(instant)
+                || !is_due(
+                    waiting.publish_at,
+                    &lineage(view.namespaces(), &waiting.namespace),
+                    time,
+                )
+            {
+                continue;
+            }
+            if view.request(id)?.is_some_and(|request| request.is_held) {
+                let order = waiting.publish_at.or(waiting.submitted_at);
+                due.entry(waiting.namespace.clone())
+                    .or_default()
+                    .push((order, id.clone()));
+            } else {
+                waiting.retry_at = Some(instant + BACKOFF);
+            }
+        }
+        let in_order = due.into_values().map(|mut requests| {
+            requests.sort();
+            requests.into_iter().map(|(_, id)| id).collect()
+        });
+        Ok(in_order.collect())
+    }
+
+    async fn publish_due(mut self, state: &StateReader, proposer: &Proposer) -> Self {
+        let state = state.clone();
+        let reading = tokio::task::spawn_blocking(move || (state.read(|view| self.due(view)), self));
+        // It fails only when the runtime shuts down.
+        let Ok((due, mut schedule)) = reading.await else {
+            return Self::default();
+        };
+        let due = due.unwrap_or_else(|error| {
+            tracing::error!(error = with_causes(&error), "cannot read the scheduled requests");
+            Vec::new()
+        });
+        let publishing = futures::stream::iter(due).map(|requests| publish(proposer, requests));
+        for id in publishing.buffer_unordered(CONCURRENCY).concat().await {
+            if let Some(waiting) = schedule.0.get_mut(&id) {
+                waiting.retry_at = Some(Instant::now() + BACKOFF);
+            }
+        }
+        schedule
+    }
+}
+
+/// Publishes `requests` one after the other, and returns those that were refused. The next check retries any other failure.
+async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId> {
+    let mut refused = Vec::new();
+    for id in requests {
+        let command = Command::PublishHeld(PublishHeld {
+            request_id: id.clone(),
+            verdict: None,
+        });
+        match proposer.propose_here(command).await.map(|answer| answer.verdict) {
+            Ok(Ok(_)) => {}
+            Ok(Err(Rejection::VerdictOutdated)) | Err(_) => break,
+            Ok(Err(rejection)) => {
+                tracing::warn!(request = %id, reason = %rejection, "cannot publish a scheduled request");
+                refused.push(id);
+            }
+        }
+    }
+    refused
+}
+
+/// Publishes what is due while `leads` says so, until `stop`.
+pub(crate) async fn run(
+    state: StateReader,
+    proposer: Proposer,
+    mut leads: watch::Receiver<bool>,
+    stop: CancellationToken,
+) {
+    let publishing = async {
+        let mut schedule = Schedule::default();
+        while leads.wait_for(|leads| *leads).await.is_ok() {
+            schedule = schedule.publish_due(&state, &proposer).await;
+            tokio::time::sleep(INTERVAL).await;
+        }
+    };
+    stop.run_until_cancelled(publishing).await;
+}
