@@ -64,6 +64,20 @@ pub struct ConfigSetSpec {
     /// Also request the deletion of keys that this object has published and no longer lists. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub prune: bool,
+    /// The undo window of each edit's request, such as `1h`; `0s` for no undo. Changing it replaces an open request.
+    /// Default: `workflow.defaultUndoWindow`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
+    pub undo_window: Option<String>,
+    /// Undo an edit automatically if its rollout fails within the undo window. Changing it replaces an open request.
+    /// Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub auto_undo: bool,
+    /// Publish no earlier than this time, in RFC 3339. Changing it replaces an open request; edits after that time ignore
+    /// it. Default: once approved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub publish_at: Option<String>,
     /// The last edit of the values. Written by admission only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edit: Option<ConfigSetEdit>,
@@ -84,6 +98,15 @@ pub struct ConfigSetEdit {
     /// The keys that `prune` deletes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletes: Vec<String>,
+    /// `spec.undoWindow` at that time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undo_window: Option<String>,
+    /// `spec.autoUndo` at that time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub auto_undo: bool,
+    /// `spec.publishAt` at that time, unless it had passed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub publish_at: Option<String>,
 }
 
 /// How the live values compare with the spec.

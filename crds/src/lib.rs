@@ -46,7 +46,7 @@ pub use operation::{
 pub use projection::{DotenvDialect, Projection, ProjectionFormat};
 pub use publish_request::{
     ConfigSetRef, DraftRef, KeyChange, NamespaceRef, PublishRequest, PublishRequestSpec, PublishRequestStatus,
-    RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Violation, Warning,
+    RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Undone, Violation, Warning,
 };
 pub use requests::Requests;
 pub use rollout::{
@@ -57,8 +57,8 @@ pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
 pub use validation::validate;
 pub use webhook::{Webhook, WebhookEvent, WebhookFormat, WebhookSecretRef};
 pub use workflow::{
-    Channel, HistoryRetention, PublishMode, RollbackMode, Schema, SchemaConfigMapRef, SchemaReference, WarningMode,
-    Workflow,
+    Channel, Freeze, HistoryRetention, PublishMode, RollbackMode, Schema, SchemaConfigMapRef, SchemaReference,
+    WarningMode, Workflow,
 };
 
 /// Annotation of a `ConfigNamespace`: the stamp on its governance fields, as JSON. Written by admission only.

@@ -78,7 +78,7 @@ fn add_root_rules(definition: &mut Value) -> Result<(), ManifestError> {
         },
         {
             "rule": "!has(self.status) || !has(self.status.reviews) || !has(self.spec.requestedBy) || self.status.reviews.all(r, \
-                     r.reviewer != self.spec.requestedBy.username || r.decision in ['Withdraw', 'Publish'])",
+                     r.reviewer != self.spec.requestedBy.username || r.decision in ['Withdraw', 'Publish', 'Undo'])",
             "message": "nobody reviews their own request; somebody else must approve it"
         },
         {
@@ -88,7 +88,7 @@ fn add_root_rules(definition: &mut Value) -> Result<(), ManifestError> {
         },
         {
             "rule": "!has(self.status) || !has(self.status.reviews) || !has(self.spec.onBehalfOf) || self.status.reviews.all(r, \
-                     r.decision in ['Withdraw', 'Publish'] || !(r.reviewer in self.spec.onBehalfOf))",
+                     r.decision in ['Withdraw', 'Publish', 'Undo'] || !(r.reviewer in self.spec.onBehalfOf))",
             "message": "nobody reviews a request that was made on their own behalf"
         }
     ]);

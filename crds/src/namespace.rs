@@ -14,7 +14,7 @@ use crate::rollout::RolloutStatus;
 use crate::schema;
 use crate::validation::object_name;
 use crate::webhook::Webhook;
-use crate::workflow::{HistoryRetention, Schema, Workflow};
+use crate::workflow::{Freeze, HistoryRetention, Schema, Workflow};
 
 /// The desired state of a config namespace.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
@@ -76,6 +76,11 @@ pub struct ConfigNamespaceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub workflow: Option<Workflow>,
+    /// Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes from now
+    /// on. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
+    pub freeze: Option<Freeze>,
     /// JSON Schema that validates the values, in addition to the ancestors' schemas. Set exactly one of `inline`, `ref`
     /// and `configMapRef`; see `docs/guides/schemas.md`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -164,8 +169,8 @@ pub struct ConfigNamespaceStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `Delivered`,
-    /// `SchemaValid`, `RotationDue` and `WebhooksReady`.
+    /// `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
+    /// `Delivered`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,

@@ -105,6 +105,18 @@ pub struct PublishRequestSpec {
     #[schemars(extend("x-kubernetes-list-type" = "set"))]
     #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
     pub on_behalf_of: Vec<String>,
+    /// How long after publishing the requester or any publisher can undo the change alone, such as `1h`; `0s` for no
+    /// undo. Default: `workflow.defaultUndoWindow`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
+    pub undo_window: Option<String>,
+    /// Undo the change automatically if its rollout fails within the undo window. Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub auto_undo: bool,
+    /// Publish no earlier than this time, in RFC 3339, such as `2027-03-01T06:00:00Z`. Default: once approved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub publish_at: Option<String>,
     /// The requester, as the API server authenticated them. Written by admission only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requested_by: Option<RequestedBy>,
@@ -132,6 +144,9 @@ impl PublishRequestSpec {
             changes,
             reason: None,
             on_behalf_of: Vec::new(),
+            undo_window: None,
+            auto_undo: false,
+            publish_at: None,
             requested_by: None,
             config_set_ref: None,
         }
@@ -269,8 +284,8 @@ pub struct RequestedBy {
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "!has(oldSelf.reviews) || (has(self.reviews) && oldSelf.reviews.all(o, self.reviews.exists(n, n.reviewer == o.reviewer)))",
      "message": "a review cannot be removed"},
-    {"rule": "!has(oldSelf.state) || !(oldSelf.state in ['Published', 'Rejected', 'Withdrawn', 'Superseded']) || !has(oldSelf.reviews) || (has(self.reviews) && self.reviews == oldSelf.reviews)",
-     "message": "the request is decided; its reviews stay as they are"}
+    {"rule": "!has(oldSelf.state) || !(oldSelf.state in ['Published', 'Rejected', 'Withdrawn', 'Superseded']) || !has(oldSelf.reviews) || (has(self.reviews) && (self.reviews == oldSelf.reviews || (has(oldSelf.undoUntil) && !has(oldSelf.undone) && self.reviews.all(n, n.decision == 'Undo' || n in oldSelf.reviews))))",
+     "message": "the request is decided; its reviews stay as they are, except for an Undo within its undo window"}
 ]))]
 pub struct PublishRequestStatus {
     /// The `metadata.generation` that this status describes.
@@ -285,7 +300,8 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub state: Option<String>,
-    /// Digest of the cluster, path, key, operation, value and base version. A review must give it as `reviewedDigest`.
+    /// Digest of the cluster, path, key, operation, value, base version, undo window, `autoUndo` and `publishAt`. A review
+    /// must give it as `reviewedDigest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub digest: Option<String>,
@@ -298,6 +314,17 @@ pub struct PublishRequestStatus {
     /// The version that it published.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_version: Option<i64>,
+    /// The undo window that reviewers approve: `spec.undoWindow`, or the namespace's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub undo_window: Option<String>,
+    /// When the undo window of a published request ends. A later version of one of its keys also prevents the undo.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub undo_until: Option<String>,
+    /// Set once the change is undone. `state` stays `Published`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undone: Option<Undone>,
     /// For a change set: map of each changed key to the version that its change is based on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 2000))]
@@ -335,6 +362,18 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
+}
+
+/// The undo of a published request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Undone {
+    /// Who undid it: a person, or the operator after a failed rollout.
+    pub by: String,
+    /// Time of the undo.
+    pub time: String,
+    /// Why.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment: Option<String>,
 }
 
 /// A step in the request's history.
@@ -387,9 +426,9 @@ pub struct Review {
     /// The reviewer's own Kubernetes user name.
     #[schemars(length(min = 1, max = 256))]
     pub reviewer: String,
-    /// `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
-    /// only).
-    #[schemars(extend("enum" = ["Approve", "Reject", "Publish", "Withdraw"]))]
+    /// `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`), `Withdraw` (requester
+    /// only) or `Undo` (a published request, within its undo window).
+    #[schemars(extend("enum" = ["Approve", "Reject", "Publish", "Withdraw", "Undo"]))]
     pub decision: String,
     /// Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.
     #[schemars(length(min = 1, max = 71))]

@@ -4,6 +4,8 @@ use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::validation::byte_limit;
+
 /// What must happen before a change is published; see `docs/concepts/approvals.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
@@ -36,6 +38,33 @@ pub struct Workflow {
     /// See [`WarningMode`], whose description the CRD shows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warnings: Option<WarningMode>,
+    /// The undo window of requests that set no `undoWindow`, such as `1h`. Default: inherited, else none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
+    pub default_undo_window: Option<String>,
+    /// The longest undo window, at most `7d`; `0s` forbids undo. Raising it needs approval. Default: inherited, else
+    /// `7d`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
+    pub max_undo_window: Option<String>,
+}
+
+/// A period in which nothing is published.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+#[garde(allow_unvalidated)]
+pub struct Freeze {
+    /// Start, in RFC 3339. Default: now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub from: Option<String>,
+    /// End, in RFC 3339. Default: until the freeze is removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub until: Option<String>,
+    /// Shown with the requests that wait.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(adapt(byte_limit), length(bytes, max = 256))]
+    pub reason: Option<String>,
 }
 
 fn approval_is_required() -> bool {

@@ -142,7 +142,10 @@ spec:
         && r.stamp.?groups.orValue([]).all(g, g in request.userInfo.?groups.orValue([]))))
       reason: Forbidden
       message: "the uid or groups in the review's stamp are not yours; admission writes them"
-    - expression: "variables.fresh.all(r, r.decision == 'Withdraw') || variables.right.check('approve').allowed()"
+    - expression: >-
+        variables.fresh.all(r, r.decision == 'Withdraw'
+        || (r.decision == 'Undo' && r.reviewer == oldObject.spec.?requestedBy.?username.orValue('')))
+        || variables.right.check('approve').allowed()
       reason: Forbidden
       messageExpression: "request.userInfo.username + ' may not approve for config namespace ' + oldObject.spec.namespaceRef.name"
     # Every other status field, also those of later versions, without a list of them.

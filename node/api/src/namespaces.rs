@@ -87,6 +87,18 @@ pub struct FreezeView {
     pub reason: Option<String>,
 }
 
+impl FreezeView {
+    /// The freeze of the first namespace of `lineage` at `time`, if there is one.
+    pub fn at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<Self> {
+        freeze_at(lineage, time).map(|(path, freeze)| Self {
+            namespace: path.clone(),
+            from: freeze.from,
+            until: freeze.until,
+            reason: freeze.reason.clone(),
+        })
+    }
+}
+
 impl NamespaceView {
     /// The view of `namespace` with its effective settings at `now`; `lineage` is the namespace and its ancestors, nearest first.
     pub fn within(namespace: &ConfigNamespace, lineage: &[Arc<ConfigNamespace>], now: Timestamp) -> Self {
@@ -97,12 +109,7 @@ impl NamespaceView {
                 ..effective_workflow(each(lineage))
             },
             inherits_from: ancestors.map(|ancestor| ancestor.path.clone()).collect(),
-            freeze: freeze_at(lineage, now).map(|(path, freeze)| FreezeView {
-                namespace: path.clone(),
-                from: freeze.from,
-                until: freeze.until,
-                reason: freeze.reason.clone(),
-            }),
+            freeze: FreezeView::at(lineage, now),
         };
         Self {
             effective: Some(effective),

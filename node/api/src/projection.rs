@@ -10,6 +10,7 @@ use confman_core::webhook::TargetName;
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
+use crate::namespaces::FreezeView;
 use crate::publish_request::ObjectView;
 
 pub use confman_core::proposal::FailedRollout;
@@ -176,6 +177,12 @@ pub struct NamespaceStanding {
     /// Webhooks that did not take the last delivery.
     #[serde(default)]
     pub failing_webhooks: Vec<FailingWebhook>,
+    /// The freeze in force now, its own or an ancestor's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub freeze: Option<FreezeView>,
+    /// When the next freeze of it or an ancestor starts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_freeze: Option<Timestamp>,
 }
 
 /// A webhook that does not take what is sent to it.

@@ -1,5 +1,6 @@
 //! Stamps who asked for the governance fields of a `ConfigNamespace`, and who agrees where they get looser.
 
+use confman_api::ids::Timestamp;
 use confman_crds::ConfigNamespace;
 
 use super::governance::{self, Cluster, Reviewed, Written};
@@ -33,6 +34,18 @@ pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> An
         digest,
     };
     governance::stamp(admission, request, written)
+}
+
+/// Warns whoever sets a freeze that is over already. It is admitted: old manifests must still apply.
+pub(super) fn warning(request: &Request<'_>) -> Option<String> {
+    let until = |raw| {
+        let object: ConfigNamespace = parse(raw).ok()?;
+        Timestamp::parse(&object.spec.freeze?.until?).ok()
+    };
+    let is_spec = request.resource.resource == "confignamespaces" && request.sub_resource.is_empty();
+    let new = until(request.object.filter(|_| is_spec)?)?;
+    (new <= super::signer::now() && request.old_object.and_then(until) != Some(new))
+        .then(|| format!("spec.freeze.until: {new} is in the past, so this freezes nothing"))
 }
 
 /// Somebody writes status: stamps each review of looser governance that is new or changed.

@@ -25,7 +25,7 @@ fn objects(request: &Request<'_>) -> Result<(Option<ConfigSet>, ConfigSet), Deni
 pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> Answer {
     let (stored, new) = objects(request)?;
     validate("spec", &new.spec)?;
-    let edit = match config_set::written(stored.as_ref(), &new, &request.user_info.username)? {
+    let edit = match config_set::written(stored.as_ref(), &new, &request.user_info.username, signer::now())? {
         Written::Unchanged => stored.and_then(|stored| stored.spec.edit),
         Written::Empty => None,
         Written::Edit(spec) => Some(stamp(admission, request, &new, *spec).await?),
@@ -47,9 +47,7 @@ async fn stamp(
     if name.is_empty() {
         return Err(Denied::invalid("metadata.generateName: give the ConfigSet a name"));
     }
-    let lookup = &admission.lookup;
-    let cluster = lookup.cluster_of_namespace(&request.namespace, &spec.namespace_ref.name);
-    let (cluster, nonce) = (request.cluster(cluster.await)?, signer::nonce()?);
+    let (cluster, nonce) = (admission.lookup.cluster_for(request, &spec).await?, signer::nonce()?);
     let statement = RequesterStatement {
         user: signer::stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
@@ -65,27 +63,37 @@ async fn stamp(
         reason: spec.reason,
         contributors: spec.on_behalf_of,
         deletes: deletes.map(|change| change.key).collect(),
+        undo_window: spec.undo_window,
+        auto_undo: spec.auto_undo,
+        publish_at: spec.publish_at,
     })
 }
 
-/// Warns an editor whose request will also undo changes from elsewhere.
-pub(super) fn warning(request: &Request<'_>) -> Option<String> {
+/// Warns an editor whose request will also undo changes from elsewhere, or ignores `publishAt`.
+pub(super) fn warnings(request: &Request<'_>) -> Vec<String> {
     if request.resource.resource != "configsets" {
-        return None;
+        return Vec::new();
     }
-    let (stored, new) = objects(request).ok()?;
-    let stored = stored?;
+    let (Ok((Some(stored), new)), now) = (objects(request), signer::now()) else {
+        return Vec::new();
+    };
     let drifted = config_set::overwritten(&stored, &new.spec);
-    if drifted.is_empty() {
-        return None;
-    }
-    let written = config_set::written(Some(&stored), &new, &request.user_info.username).ok()?;
-    matches!(written, Written::Edit(_)).then(|| {
+    let drifted = (!drifted.is_empty()).then(|| {
         format!(
             "these keys were changed from elsewhere, and this edit requests their values in the spec: {}",
             drifted.join(", ")
         )
-    })
+    });
+    let expired = config_set::expired_schedule(&stored, &new.spec, now).map(|at| {
+        format!(
+            "spec.publishAt: {at} has passed, so this edit is published on approval; set a later time, or remove it"
+        )
+    });
+    let is_edit = || {
+        let written = config_set::written(Some(&stored), &new, &request.user_info.username, now);
+        matches!(written, Ok(Written::Edit(_)))
+    };
+    drifted.into_iter().chain(expired).filter(|_| is_edit()).collect()
 }
 
 /// Refuses a request of a `ConfigSet` unless it is exactly the one for the last stored edit. The operator creates such a request,

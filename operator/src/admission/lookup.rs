@@ -3,7 +3,8 @@
 use std::fmt::Debug;
 
 use confman_api::ids::ClusterId;
-use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster};
+use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster, PublishRequestSpec};
+use confman_translate::terms;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec, SubjectAccessReviewStatus,
@@ -94,15 +95,38 @@ impl Lookup {
 
     /// The cluster that the config namespace `kubernetes_namespace/name` belongs to.
     pub async fn cluster_of_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<Recipient, Denied> {
+        let namespace = self.config_namespace(kubernetes_namespace, name).await?;
+        self.cluster(kubernetes_namespace, &namespace.spec.cluster_ref).await
+    }
+
+    /// The cluster for a new request with `spec`, unless its config namespace forbids its terms.
+    pub(super) async fn cluster_for(
+        &self,
+        request: &Request<'_>,
+        spec: &PublishRequestSpec,
+    ) -> Result<Recipient, Denied> {
+        let found = async {
+            let namespace = self
+                .config_namespace(&request.namespace, &spec.namespace_ref.name)
+                .await?;
+            // Flux dry-runs a whole commit first, which may also loosen the workflow.
+            if !request.dry_run {
+                terms::check_allowed(terms::of_request(spec)?, &namespace)?;
+            }
+            self.cluster(&request.namespace, &namespace.spec.cluster_ref).await
+        };
+        request.cluster(found.await)
+    }
+
+    async fn config_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<ConfigNamespace, Denied> {
         let api = Api::<ConfigNamespace>::namespaced(self.client.clone(), kubernetes_namespace);
         let found = api.get_opt(name).await.map_err(|error| unreadable(&error))?;
-        let namespace = found.ok_or_else(|| {
+        found.ok_or_else(|| {
             Denied::not_yet(format!(
                 "spec.namespaceRef.name: there is no ConfigNamespace {name} in Kubernetes namespace \
                  {kubernetes_namespace}; create it first"
             ))
-        })?;
-        self.cluster(kubernetes_namespace, &namespace.spec.cluster_ref).await
+        })
     }
 
     /// The cluster that an object in `kubernetes_namespace` refers to.

@@ -61,11 +61,8 @@ pub(super) async fn on_create(admission: &Admission, request: &Request<'_>) -> A
     check_requested_by(object.spec.requested_by.as_ref(), &request.user_info)?;
     let spec = translate::request_spec(&object.spec)?;
     validate("spec", &object.spec)?;
-    let cluster = admission
-        .lookup
-        .cluster_of_namespace(&request.namespace, &spec.namespace_ref)
-        .await;
-    let cluster = request.cluster(cluster)?;
+    translate::terms::check_schedule(spec.terms, super::signer::now())?;
+    let cluster = admission.lookup.cluster_for(request, &object.spec).await?;
     let statement = RequesterStatement {
         user: super::signer::stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
@@ -171,7 +168,9 @@ async fn check_review(
         request.namespace.as_str(),
         config_namespace.as_str(),
     );
-    if decision != Decision::Withdraw && !admission.lookup.may(user, "approve", target).await? {
+    let is_requesters_right =
+        matches!(decision, Decision::Withdraw | Decision::Undo) && requester(object) == Some(user.username.as_str());
+    if !is_requesters_right && !admission.lookup.may(user, "approve", target).await? {
         return Err(Denied::forbidden(format!(
             "{} may not approve for config namespace {config_namespace}: the verb `approve` on \
              confignamespaces/{config_namespace} is missing",
@@ -199,12 +198,12 @@ fn check_person(object: &Object, user: &UserInfo, decision: Decision) -> Result<
                 user.username
             )))
         }
-        // Who has a hand in a change may publish what others have approved.
+        // Who has a hand in a change may publish or undo what others have approved.
         Decision::Withdraw | Decision::Approve | Decision::Reject | Decision::Publish | Decision::Undo => Ok(()),
     }
 }
 
-/// A review is of exactly the content that the cluster has accepted, and only while it is open.
+/// A review is of exactly the content that the cluster has accepted, and only while it is open or can be undone.
 fn check_content(object: &Object, review: &Review) -> Result<(), Denied> {
     let Some(digest) = &object.status.digest else {
         return Err(Denied::not_yet(
@@ -216,6 +215,9 @@ fn check_content(object: &Object, review: &Review) -> Result<(), Denied> {
             "status.reviews: reviewedDigest is {}, the request has {digest}",
             review.reviewed_digest
         )));
+    }
+    if review.decision == "Undo" {
+        return translate::terms::check_undoable(&object.status, super::signer::now()).map_err(Denied::not_yet);
     }
     match object.status.state.as_deref() {
         Some(state @ ("Published" | "Rejected" | "Withdrawn" | "Superseded")) => Err(Denied::not_yet(format!(

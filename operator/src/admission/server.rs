@@ -262,9 +262,11 @@ async fn review(
             "refused"
         );
     }
-    let other = confman_cluster::warning(&request).or_else(|| config_set::warning(&request));
+    let mut other = config_set::warnings(&request);
+    other.extend(confman_cluster::warning(&request));
+    other.extend(config_namespace::warning(&request));
     let mut warnings: Vec<&str> = publish_request::warnings(&request);
-    warnings.extend(other.as_deref());
+    warnings.extend(other.iter().map(String::as_str));
     json_response(&to_json(&request.uid, &answer, &warnings))
 }
 

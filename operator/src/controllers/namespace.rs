@@ -1,6 +1,7 @@
 //! `ConfigNamespace`: declared in the cluster with the stamp of whoever wrote it, and what is published there mirrored.
 
 mod execute;
+mod freeze;
 mod mirror;
 mod model;
 mod observe;
@@ -120,10 +121,12 @@ async fn reconcile_one(object: &ConfigNamespace, context: &Context) -> Result<Ne
         Ok(mirror) => (mirror, unsigned),
         Err(error) => (Mirror::default(), Some(error)),
     };
-    let mut again = AGAIN;
+    let standing = mirror.standing.as_ref().filter(|_| !mirror.is_adopting);
+    let next_freeze_change = standing.and_then(|standing| freeze::next_change(standing, jiff::Timestamp::now()));
+    let mut again = AGAIN.min(next_freeze_change.unwrap_or(AGAIN));
     if let Some(status) = status::status(&observed, &plan, &done, &mirror, &crate::runtime::conditions::now()) {
         if status::differs_in_counts_only(&observed, &status) && !context.counts.take(Instant::now()) {
-            again = COUNT_AGAIN;
+            again = again.min(COUNT_AGAIN);
         } else {
             status::write(&observed, &status, context).await?;
         }

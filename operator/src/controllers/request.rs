@@ -5,6 +5,7 @@ mod execute;
 mod model;
 mod observe;
 mod plan;
+mod requeue;
 mod status;
 
 use std::sync::Arc;
@@ -19,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::model::Plan;
 use self::observe::Looked;
+pub(crate) use self::requeue::AGAIN;
 use crate::error::{Error, with_causes};
 use crate::names::Names;
 use crate::runtime::caches::request_summary::RequestSummary;
@@ -27,8 +29,6 @@ use crate::runtime::{conditions, reach, watches};
 use crate::telemetry::metrics::Kind;
 
 const CONCURRENCY: u16 = 16;
-/// What needs somebody's hand, or waits for people, is looked at again after this.
-pub(crate) const AGAIN: Duration = Duration::from_mins(5);
 
 /// Objects in one page of a list: each may hold its value twice, and the client holds a page twice.
 const PAGE: u32 = 50;
@@ -93,13 +93,13 @@ fn is_available(cluster: &ConfmanCluster) -> bool {
 
 async fn reconcile(seen: Arc<RequestSummary>, context: Arc<Context>) -> Result<Action, Error> {
     let uid = seen.uid().unwrap_or_default();
-    if is_settled(&seen, &uid, &context).await {
+    if let Some(action) = settled(&seen, &uid, &context).await {
         // It needs no turn, also where it was given one.
         context
             .turns
             .forget(&seen.namespace().unwrap_or_default(), &seen.name_any());
         context.backoffs.succeeded(&uid);
-        return Ok(later(seen.is_final(), &uid, &context));
+        return Ok(action);
     }
     if !context.turns.take(&seen) {
         return Ok(Action::requeue(AGAIN));
@@ -126,28 +126,29 @@ enum Next {
     Later(Action),
 }
 
-/// True if neither the object nor the cluster's view of it has changed since the one was made to show the other.
-async fn is_settled(seen: &RequestSummary, uid: &str, context: &Context) -> bool {
+/// The next action, if neither the object nor the cluster's view of it has changed since the one was made to show the other.
+async fn settled(seen: &RequestSummary, uid: &str, context: &Context) -> Option<Action> {
     if !context.settled.is_unchanged(uid, seen.resource_version().as_deref()) {
-        return false;
+        return None;
     }
-    if seen.is_final() {
-        return true;
+    if seen.is_final() && seen.undo_until().is_none() {
+        return Some(later(None, uid, context));
     }
     let namespace = seen.namespace().unwrap_or_default();
     let way = reach::namespace(&namespace, &seen.spec.namespace_ref.name, context).await;
     let (Ok(Ok(way)), Ok(id)) = (way, RequestId::parse(uid)) else {
-        return false;
+        return None;
     };
     // Whoever cannot be asked is asked again, and then it is told.
     let view = way.courier.publish_request(&id).await.ok().flatten();
-    view.is_some_and(|view| context.settled.shows(uid, &view))
+    let view = view.filter(|view| context.settled.shows(uid, view))?;
+    Some(later(requeue::delay(&view, jiff::Timestamp::now()), uid, context))
 }
 
 async fn reconcile_one(seen: &RequestSummary, context: &Context) -> Result<Next, Error> {
     let (now, uid) = (conditions::now(), seen.uid().unwrap_or_default());
     let (observed, courier) = match observe::observe(seen, context).await? {
-        Looked::Gone => return Ok(Next::Later(later(true, &uid, context))),
+        Looked::Gone => return Ok(Next::Later(later(None, &uid, context))),
         Looked::Unreadable(why) => {
             status::write(seen, None, (None, &status::unreadable(seen, &why)), context).await?;
             return Ok(Next::Later(Action::requeue(AGAIN)));
@@ -170,15 +171,14 @@ async fn reconcile_one(seen: &RequestSummary, context: &Context) -> Result<Next,
             context.tell(&observed.object, happened).await;
         }
     }
-    let is_final = done.request.as_ref().is_some_and(|request| request.state.is_final());
+    let known = done.request.as_ref();
+    let delay = known.map_or(Some(AGAIN), |request| requeue::delay(request, jiff::Timestamp::now()));
     let next = match plan {
         Plan::Wait(..) => Next::Wait,
-        Plan::Nothing | Plan::Stall(..) | Plan::Submit(_) | Plan::Relay(_) => {
-            Next::Later(later(is_final, &uid, context))
-        }
+        Plan::Nothing | Plan::Stall(..) | Plan::Submit(_) | Plan::Relay(_) => Next::Later(later(delay, &uid, context)),
     };
     // Where nothing more happens and nothing was written, nobody comes back to forget it.
-    let comes_back = !is_final || shown_at != read;
+    let comes_back = delay.is_some() || shown_at != read;
     if let (Some(version), Some(request), []) = (shown_at, &done.request, done.refused_reviews.as_slice())
         && comes_back
     {
@@ -187,13 +187,13 @@ async fn reconcile_one(seen: &RequestSummary, context: &Context) -> Result<Next,
     Ok(next)
 }
 
-/// Looks again when something changes; and after a while, unless nothing more can happen.
-fn later(is_final: bool, uid: &str, context: &Context) -> Action {
-    if is_final {
+/// Looks again when something changes, and after `delay`; there is none once nothing more can happen.
+fn later(delay: Option<Duration>, uid: &str, context: &Context) -> Action {
+    let Some(delay) = delay else {
         context.forget(uid);
         return Action::await_change();
-    }
-    Action::requeue(AGAIN)
+    };
+    Action::requeue(delay)
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "the controller hands over")]

@@ -3,6 +3,8 @@
 
 use std::time::{Duration, Instant};
 
+use confman_api::ids::Timestamp;
+
 use crate::error::Error;
 use crate::uid_map::{Forget as _, UidMap};
 
@@ -89,6 +91,13 @@ fn jitter() -> u8 {
     // Without randomness everybody waits for the full time.
     let _ = getrandom::fill(&mut byte);
     byte[0]
+}
+
+/// The delay until just after `time` by the nodes' clocks, which may be a little behind; none once that has passed.
+pub(crate) fn until(time: Timestamp, now: jiff::Timestamp) -> Option<Duration> {
+    const SKEW_MILLIS: i64 = 1000;
+    let millis = u64::try_from(time.as_millis() + SKEW_MILLIS - now.as_millisecond());
+    millis.ok().map(Duration::from_millis)
 }
 
 #[cfg(test)]

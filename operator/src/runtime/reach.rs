@@ -81,11 +81,30 @@ impl Way {
         if self.version >= version {
             return Ok(self);
         }
-        let message = format!(
-            "{what} needs cluster version {version}; upgrade the nodes, and wait for status.clusterVersion of the ConfmanCluster"
-        );
-        Err(("ClusterVersionTooOld", message))
+        Err(too_old(version, what))
     }
+}
+
+/// The reason and message for waiting, if the cluster has not reached `version`, which `what` needs.
+pub(crate) async fn lacks_version(
+    context: &Context,
+    names: &Names,
+    version: u16,
+    what: &str,
+) -> Result<Option<(&'static str, String)>, Error> {
+    Ok((version_of(context, names).await? < version).then(|| too_old(version, what)))
+}
+
+async fn version_of(context: &Context, names: &Names) -> Result<u16, Error> {
+    let found = find(context, &names.namespace, &names.cluster).await?;
+    Ok(found.map_or(1, |found| cluster_version(&found)))
+}
+
+fn too_old(version: u16, what: &str) -> (&'static str, String) {
+    let message = format!(
+        "{what} needs cluster version {version}; upgrade the nodes, and wait for status.clusterVersion of the ConfmanCluster"
+    );
+    ("ClusterVersionTooOld", message)
 }
 
 /// The way from an object in `namespace` to the config namespace `name`, or why there is none yet: reason and message.
@@ -111,9 +130,7 @@ pub(crate) async fn namespace(
             courier: *courier,
             cluster_id,
             path: NamespacePath::parse(&found.spec.path).map_err(|_| Error::Incomplete("usable path"))?,
-            version: find(context, &names.namespace, &names.cluster)
-                .await?
-                .map_or(1, |found| cluster_version(&found)),
+            version: version_of(context, &names).await?,
             revision,
         }),
     })

@@ -20,7 +20,8 @@ pub async fn remove(context: &Context, cluster: &ConfmanCluster) -> Result<(), E
     let now = jiff::Timestamp::now();
     let is_over = |seen: &RequestSummary| {
         let finished = seen.finished_at();
-        finished.is_some_and(|at| now.duration_since(at).unsigned_abs() >= ttl && at <= now) && !seen.is_tracked()
+        let is_old = finished.is_some_and(|at| now.duration_since(at).unsigned_abs() >= ttl && at <= now);
+        is_old && !seen.is_tracked() && !seen.is_undoable(now)
     };
     let (known, names) = (&context.known, Some(Names::of(cluster)));
     let over = known

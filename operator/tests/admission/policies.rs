@@ -72,6 +72,19 @@ async fn a_review_needs_a_stamp_in_the_callers_name_and_the_verb() {
     let api = world.api::<PublishRequest>("bob").await;
     let lie = json!({"status": {"state": "Published"}});
     assert_refused(api.merge_status("asked", &lie).await, "written by the operator");
+
+    // Once it is published, only an undo is added, and only where there is a window.
+    let undo = |user: &str| {
+        let mut review = stamp(user, &uid);
+        review["decision"] = json!("Undo");
+        review
+    };
+    world.say("asked", json!({"state": "Published"})).await;
+    assert_refused(world.review("bob", "asked", undo("bob")).await, "is decided");
+    world.say("asked", json!({"undoUntil": "2999-01-01T00:00:00Z"})).await;
+    assert_refused(world.review("bob", "asked", stamp("bob", &uid)).await, "is decided");
+    assert_refused(world.review("dan", "asked", undo("dan")).await, "dan may not approve");
+    world.review("bob", "asked", undo("bob")).await.expect("bob may");
 }
 
 #[tokio::test(flavor = "multi_thread")]

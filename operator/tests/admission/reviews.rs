@@ -3,7 +3,9 @@
 use confman_crds::PublishRequest;
 use confman_operator::translate;
 use confman_operator_testing::api::{ApiExt as _, json_patch};
+use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal};
+use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::PatchParams;
 use serde_json::json;
 
@@ -160,6 +162,55 @@ async fn only_the_requester_withdraws() {
     assert_refused(refused, "only the requester withdraws");
     let object = world.review("ada", "withdrawn", json!({"decision": "Withdraw"})).await;
     assert_eq!(stamps(&object.expect("ada may")), ["ada"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_published_request_takes_an_undo_within_its_window_and_nothing_else() {
+    let world = World::new().await;
+    let undo = || json!({"decision": "Undo"});
+    world.accepted("undo").await;
+    world.review("bob", "undo", json!({})).await.expect("bob may");
+    assert_refused(world.review("cleo", "undo", undo()).await, "only a published one");
+    world.say("undo", json!({"state": "Published"})).await;
+    assert_refused(world.review("cleo", "undo", undo()).await, "has no undo window");
+    world.say("undo", json!({"undoUntil": "2020-01-01T00:00:00Z"})).await;
+    assert_refused(world.review("cleo", "undo", undo()).await, "window ended");
+
+    world.say("undo", json!({"undoUntil": "2999-01-01T00:00:00Z"})).await;
+    assert_refused(world.review("dan", "undo", undo()).await, "dan may not approve");
+    assert_refused(world.review("cleo", "undo", json!({})).await, "no longer be reviewed");
+    let turn = |decision: &str| json!([{"op": "replace", "path": "/status/reviews/0/decision", "value": decision}]);
+    refusal(world.patch("cleo", "undo", turn("Undo")).await);
+    world
+        .patch("bob", "undo", turn("Undo"))
+        .await
+        .expect("its approver may");
+    refusal(world.patch("bob", "undo", turn("Approve")).await);
+    assert_refused(
+        world
+            .patch("bob", "undo", json!([{"op": "remove", "path": "/status/reviews/0"}]))
+            .await,
+        "removed",
+    );
+    // The requester needs no right to approve.
+    world
+        .api::<RoleBinding>("admin")
+        .await
+        .must_delete("confman-reviewer")
+        .await;
+    eventually("the binding is gone", async || {
+        let refused = world
+            .patch(
+                "bob",
+                "undo",
+                json!([{"op": "remove", "path": "/status/reviews/0/stamp"}]),
+            )
+            .await;
+        refused.map_or(Ok(()), |_| Err("the binding still holds"))
+    })
+    .await;
+    let object = world.review("ada", "undo", undo()).await.expect("its requester may");
+    assert_eq!(stamps(&object), ["bob", "ada"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -13,6 +13,10 @@ use crate::text::{cut, printable};
 const MAX_BYTES: usize = 16 * 1024;
 /// Begins the last line of what was cut.
 const CUT: &str = " (cut here: ";
+/// Begins the note on a value of another type.
+const TYPE_CHANGES: &str = "(the type changes from ";
+/// Begins the note that stands for a secret.
+const SECRET: &str = "a secret value, which is not shown: ";
 /// Longest line.
 const MAX_LINE_BYTES: usize = 2 * 1024;
 /// Lines around a change that are shown with it.
@@ -50,6 +54,41 @@ pub fn all(diff: &DiffView) -> String {
     excerpt.text
 }
 
+/// The text of the change that takes back the one in `text`.
+pub fn inverse(text: &str) -> String {
+    let lines: Vec<_> = text.lines().collect();
+    let is_change = |line: &str| line.starts_with(['-', '+']);
+    let mut inverse = Vec::new();
+    for run in lines.chunk_by(|one, next| is_change(one) && is_change(next)) {
+        for (old, new) in [('+', '-'), ('-', '+')] {
+            inverse.extend(
+                run.iter()
+                    .filter_map(|line| Some(format!("{new}{}", line.strip_prefix(old)?))),
+            );
+        }
+        inverse.extend(
+            run.iter()
+                .filter(|line| !is_change(line))
+                .map(|line| inverse_note(line)),
+        );
+    }
+    inverse.join("\n")
+}
+
+/// Turns around the notes that have a direction.
+fn inverse_note(line: &str) -> String {
+    let note = line.trim_start();
+    let types = note
+        .strip_prefix(TYPE_CHANGES)
+        .and_then(|rest| rest.strip_suffix(')')?.split_once(" to "));
+    match (types, note.strip_prefix(SECRET)) {
+        (Some((old, new)), _) => format!(" {TYPE_CHANGES}{new} to {old})"),
+        (None, Some("add")) => format!(" {SECRET}remove"),
+        (None, Some("remove")) => format!(" {SECRET}add"),
+        (None, _) => line.to_owned(),
+    }
+}
+
 fn write_diff(diff: &DiffView, excerpt: &mut Excerpt) {
     if diff.entries.is_empty() {
         excerpt.line(' ', "nothing changes");
@@ -69,7 +108,7 @@ fn write_entry(entry: &DiffEntryView, excerpt: &mut Excerpt) {
     };
     let before = side(entry.before.as_deref(), entry.before_binary);
     match (before, side(entry.after.as_deref(), entry.after_binary)) {
-        (None, None) => excerpt.line(' ', &format!("a secret value, which is not shown: {}", entry.op)),
+        (None, None) => excerpt.line(' ', &format!("{SECRET}{}", entry.op)),
         (before, after) => compare_sides(before, after, excerpt),
     }
 }
@@ -119,7 +158,7 @@ fn compare_sides(before: Option<Side>, after: Option<Side>, excerpt: &mut Excerp
     if let (Some(before), Some(after)) = (&before, &after) {
         let (old, new) = (before.value_type, after.value_type);
         if old != new {
-            excerpt.line(' ', &format!("(the type changes from {old} to {new})"));
+            excerpt.line(' ', &format!("{TYPE_CHANGES}{old} to {new})"));
         } else if before.lines == after.lines {
             // A text and an address of a secret are the same JSON.
             excerpt.line(' ', "(the type changes, and what it says does not)");
@@ -230,6 +269,22 @@ mod tests {
         let expected = " /limits/0\n (the type changes from number to json)\n-100\n+{\n+  \"perMinute\": 200\n+}\n /old\n-\"1\"\n /none\n+null";
         assert_eq!(shown(&entries), expected);
         assert_eq!(shown(&json!([])), " nothing changes");
+    }
+
+    #[test]
+    fn the_inverse_reads_like_the_change_back() {
+        let change = |before: Value, after: Value, secret: &str| {
+            shown(&json!([
+                {"op": "replace", "path": "/limit", "before": before[0], "value": after[0]},
+                {"op": "replace", "path": "/lines", "before": before[1], "value": after[1]},
+                {"op": secret, "path": "/token"},
+            ]))
+        };
+        let (old, new) = (json!([-1, "a\nb\nc"]), json!(["many", "a\n+x\ny\nc"]));
+        assert_eq!(
+            inverse(&change(old.clone(), new.clone(), "add")),
+            change(new, old, "remove")
+        );
     }
 
     #[test]

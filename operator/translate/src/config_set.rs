@@ -3,16 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::digest::Digest;
-use confman_api::ids::ConfigKey;
+use confman_api::ids::{ConfigKey, Timestamp};
 use confman_api::internal::RequestSpec;
-use confman_api::publish_request::spec_digest;
+use confman_api::publish_request::{Terms, spec_digest};
 use confman_api::value::ConfigValue;
-use confman_crds::{ConfigSet, ConfigSetRef, ConfigSetSpec, KeyChange, PublishRequest, PublishRequestSpec, RESUBMIT};
+use confman_crds::{
+    ConfigSet, ConfigSetEdit, ConfigSetRef, ConfigSetSpec, KeyChange, PublishRequest, PublishRequestSpec, RESUBMIT,
+};
 use serde_json::Value;
 
 use super::request::{check_total_size, key_change, request_spec};
 use super::text::cut;
-use super::{FieldError, all_or_errors, has_large_number};
+use super::{FieldError, all_or_errors, has_large_number, terms};
 
 /// Leaves room for the suffix in a request's name.
 const MAX_PREFIX_CHARS: usize = 200;
@@ -123,15 +125,48 @@ fn is_resubmitted(stored: &ConfigSet, new: &ConfigSet) -> bool {
     of(new).is_some() && of(new) != of(stored)
 }
 
+/// The last edit, while its request can still be published.
+fn open_edit(stored: &ConfigSet) -> Option<&ConfigSetEdit> {
+    let edit = stored.spec.edit.as_ref()?;
+    let Some(status) = &stored.status else {
+        return Some(edit);
+    };
+    let nonce = &edit.requested_by.nonce;
+    // Just after an edit, the status is still about the request before it.
+    let name = request_name(stored.metadata.name.as_deref().unwrap_or_default(), nonce);
+    let is_current = status.request.as_ref().is_none_or(|request| *request == name);
+    let state = status.request_state.as_deref().filter(|_| is_current);
+    let is_open = matches!(state, None | Some("PendingReview" | "Approved"));
+    (is_open && status.published_edit.as_ref() != Some(nonce)).then_some(edit)
+}
+
 /// Whether `spec` adds an author while the request, which does not exclude them, can still be approved.
 fn names_another_author(stored: &ConfigSet, spec: &ConfigSetSpec) -> bool {
-    let state = stored
-        .status
-        .as_ref()
-        .and_then(|status| status.request_state.as_deref());
     let known: Vec<_> = unpublished_authors(stored).collect();
-    let is_open = !known.is_empty() && matches!(state, None | Some("PendingReview" | "Approved"));
-    is_open && spec.on_behalf_of.iter().any(|name| !known.contains(&name))
+    open_edit(stored).is_some() && spec.on_behalf_of.iter().any(|name| !known.contains(&name))
+}
+
+/// Whether `spec` changes the terms of an open request, to `wanted`.
+fn changes_terms(stored: &ConfigSet, spec: &ConfigSetSpec, wanted: Terms) -> bool {
+    // Compared with the spec too: `wanted` changes by itself once `publishAt` passes.
+    terms::of_set(&stored.spec) != terms::of_set(spec)
+        && open_edit(stored).is_some_and(|edit| terms::of_edit(edit) != Ok(wanted))
+}
+
+/// The `publishAt` that has passed and is left over from an earlier write. Edits ignore it.
+pub fn expired_schedule(stored: &ConfigSet, spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> {
+    let at = terms::of_set(spec).ok()?.publish_at.filter(|at| *at <= now)?;
+    (terms::of_set(&stored.spec).ok()?.publish_at == Some(at)).then_some(at)
+}
+
+/// The terms of a request that `spec` would make now.
+fn wanted_terms(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> Result<Terms, FieldError> {
+    let mut wanted = terms::of_set(spec)?;
+    if stored.is_some_and(|stored| expired_schedule(stored, spec, now).is_some()) {
+        wanted.publish_at = None;
+    }
+    terms::check_schedule(wanted, now)?;
+    Ok(wanted)
 }
 
 /// The keys that were changed from elsewhere, and that `spec` sets back although their value in it is not edited.
@@ -165,8 +200,14 @@ fn reason(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Option<String> {
 }
 
 /// What it means that `username` writes `new` over `stored`.
-pub fn written(stored: Option<&ConfigSet>, new: &ConfigSet, username: &str) -> Result<Written, FieldError> {
+pub fn written(
+    stored: Option<&ConfigSet>,
+    new: &ConfigSet,
+    username: &str,
+    now: Timestamp,
+) -> Result<Written, FieldError> {
     let (spec, values) = (&new.spec, desired(&new.spec)?);
+    let terms = wanted_terms(stored, spec, now)?;
     let deletes = prunable(stored, spec);
     let is_unchanged = |stored: &ConfigSet| {
         let before = stored.spec.edit.iter().flat_map(|edit| &edit.deletes);
@@ -174,6 +215,7 @@ pub fn written(stored: Option<&ConfigSet>, new: &ConfigSet, username: &str) -> R
             && (stored.spec.prune == spec.prune || before.eq(&deletes))
             && !is_resubmitted(stored, new)
             && !names_another_author(stored, spec)
+            && !changes_terms(stored, spec, terms)
     };
     if stored.is_some_and(is_unchanged) {
         return Ok(Written::Unchanged);
@@ -193,13 +235,14 @@ pub fn written(stored: Option<&ConfigSet>, new: &ConfigSet, username: &str) -> R
         );
         return Err(FieldError::new("spec.onBehalfOf", detail));
     }
-    let request = spec_of_request(spec, &deletes, reason(stored, spec), contributors);
+    let request = spec_of_request(spec, &deletes, reason(stored, spec), contributors, terms);
     Ok(Written::Edit(Box::new(request)))
 }
 
 /// The request that `spec` stands for over `stored`, whether or not it is a new edit.
-pub fn pending(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> PublishRequestSpec {
-    spec_of_request(spec, &prunable(stored, spec), None, Vec::new())
+pub fn pending(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
+    let terms = wanted_terms(stored, spec, now).unwrap_or_default();
+    spec_of_request(spec, &prunable(stored, spec), None, Vec::new(), terms)
 }
 
 /// It lists every key, changed or not: the node works out the difference, so nobody else can choose a part.
@@ -208,6 +251,7 @@ fn spec_of_request(
     deletes: &[String],
     reason: Option<String>,
     on_behalf_of: Vec<String>,
+    terms: Terms,
 ) -> PublishRequestSpec {
     let puts = entries(spec).into_iter().map(|(_, entry)| entry);
     let deletes = deletes.iter().map(|key| KeyChange {
@@ -218,6 +262,9 @@ fn spec_of_request(
     PublishRequestSpec {
         reason,
         on_behalf_of,
+        undo_window: terms.undo_window.map(|window| window.to_string()),
+        auto_undo: terms.auto_undo,
+        publish_at: terms.publish_at.map(|at| at.to_string()),
         ..PublishRequestSpec::of_changes(spec.namespace_ref.clone(), puts.chain(deletes).collect())
     }
 }
@@ -237,7 +284,14 @@ pub fn digest_of(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
 /// The request for the last edit of `set`; none unless its stamp is of the values that `set` has now.
 pub fn request(set: &ConfigSet) -> Option<PublishRequest> {
     let (name, edit) = (set.metadata.name.clone()?, set.spec.edit.as_ref()?);
-    let spec = spec_of_request(&set.spec, &edit.deletes, edit.reason.clone(), edit.contributors.clone());
+    let terms = terms::of_edit(edit).ok()?;
+    let spec = spec_of_request(
+        &set.spec,
+        &edit.deletes,
+        edit.reason.clone(),
+        edit.contributors.clone(),
+        terms,
+    );
     if digest_of(&spec).ok()?.to_string() != edit.requested_by.spec_digest {
         return None;
     }
@@ -256,6 +310,13 @@ mod tests {
 
     use super::*;
 
+    const PAST: &str = "2026-01-01T00:00:00.000Z";
+    const FUTURE: &str = "2026-03-01T00:00:00.000Z";
+
+    fn now() -> Timestamp {
+        Timestamp::parse("2026-02-01T00:00:00Z").expect("a time")
+    }
+
     fn set(mut spec: Value, status: Value) -> ConfigSet {
         spec["namespaceRef"] = json!({"name": "payments"});
         let mut set = ConfigSet::new("app", serde_json::from_value(spec).expect("a spec"));
@@ -264,7 +325,7 @@ mod tests {
     }
 
     fn edit(stored: &ConfigSet, spec: Value) -> Option<Value> {
-        match written(Some(stored), &set(spec, Value::Null), "bob").expect("it is valid") {
+        match written(Some(stored), &set(spec, Value::Null), "bob", now()).expect("it is valid") {
             Written::Edit(spec) => Some(json!(spec)),
             Written::Unchanged | Written::Empty => None,
         }
@@ -283,9 +344,12 @@ mod tests {
         assert!(edit(&stored, json!({"values": {"a": "1", "b": "x"}})).is_some());
         let mut again = stored.clone();
         again.metadata.annotations = Some([(RESUBMIT.to_owned(), "1".to_owned())].into());
-        assert!(matches!(written(Some(&stored), &again, "bob"), Ok(Written::Edit(_))));
-        assert_eq!(written(Some(&again), &again, "bob"), Ok(Written::Unchanged));
-        assert_eq!(written(Some(&again), &stored, "bob"), Ok(Written::Unchanged));
+        assert!(matches!(
+            written(Some(&stored), &again, "bob", now()),
+            Ok(Written::Edit(_))
+        ));
+        assert_eq!(written(Some(&again), &again, "bob", now()), Ok(Written::Unchanged));
+        assert_eq!(written(Some(&again), &stored, "bob", now()), Ok(Written::Unchanged));
     }
 
     #[test]
@@ -314,6 +378,37 @@ mod tests {
         assert!(!named(json!({"requestState": "PendingReview"}), "cleo"));
         assert!(!named(json!({"requestState": "Rejected"}), "dan"));
         assert!(!named(json!({"publishedEdit": "n1"}), "dan"));
+    }
+
+    #[test]
+    fn other_terms_replace_an_open_request_only() {
+        let spec = json!({"values": {"a": 1, "b": "x"}, "undoWindow": "60m", "autoUndo": true, "publishAt": FUTURE});
+        let request = edit(&by_ada(json!({"requestState": "Approved"})), spec.clone()).expect("an edit");
+        assert_eq!(
+            [&request["undoWindow"], &request["autoUndo"], &request["publishAt"]],
+            [&json!("1h"), &json!(true), &json!(FUTURE)]
+        );
+        let of_earlier_edit = json!({"request": "app-n0", "requestState": "Published", "publishedEdit": "n0"});
+        assert!(edit(&by_ada(of_earlier_edit), spec.clone()).is_some());
+        for status in [json!({"requestState": "Rejected"}), json!({"publishedEdit": "n1"})] {
+            assert_eq!(edit(&by_ada(status), spec.clone()), None);
+        }
+    }
+
+    #[test]
+    fn a_publish_at_that_has_passed_is_refused_if_new_and_ignored_if_left_over() {
+        let spec = |a: i64| json!({"values": {"a": a, "b": "x"}, "publishAt": PAST});
+        let mut stored = by_ada(json!({"requestState": "PendingReview"}));
+        let refused = written(Some(&stored), &set(spec(1), Value::Null), "bob", now());
+        assert_eq!(refused.expect_err("it is past").field, "spec.publishAt");
+        stored.spec.publish_at = Some(PAST.to_owned());
+        stored.spec.edit.as_mut().expect("an edit").publish_at = Some(PAST.to_owned());
+        assert_eq!(
+            edit(&stored, spec(1)),
+            None,
+            "a sync keeps the request and its approvals"
+        );
+        assert_eq!(edit(&stored, spec(2)).expect("an edit").get("publishAt"), None);
     }
 
     #[test]

@@ -10,6 +10,7 @@ mod namespace;
 pub mod pending;
 pub mod projection;
 mod request;
+pub mod terms;
 pub mod text;
 mod webhook;
 
@@ -197,9 +198,10 @@ pub fn decision(text: &str) -> Result<Decision, FieldError> {
         "Reject" => Ok(Decision::Reject),
         "Withdraw" => Ok(Decision::Withdraw),
         "Publish" => Ok(Decision::Publish),
+        "Undo" => Ok(Decision::Undo),
         _ => Err(FieldError::new(
             "decision",
-            "must be Approve, Reject, Publish or Withdraw",
+            "must be Approve, Reject, Publish or Withdraw, or Undo once it is published",
         )),
     }
 }

@@ -7,17 +7,18 @@ use confman_api::digest::Digest;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{Governance, NamespaceSettings};
 use confman_api::namespace::{
-    Channels, HistoryRetention, PublishMode, RoleAssignments, RollbackMode, SchemaBinding, SchemaReference,
+    Channels, Freeze, HistoryRetention, PublishMode, RoleAssignments, RollbackMode, SchemaBinding, SchemaReference,
     WarningMode, Workflow,
 };
 use confman_api::principal::{KUBERNETES_REALM, Principal};
 use confman_api::schema_text::canonical_text;
 use confman_crds::{
-    Channel, ConfigNamespaceSpec, DeletionPolicy, HistoryRetention as RetentionSpec, PublishMode as PublishSpec, Roles,
-    RollbackMode as RollbackSpec, Schema, SchemaConfigMapRef, WarningMode as WarningSpec, Workflow as WorkflowSpec,
+    Channel, ConfigNamespaceSpec, DeletionPolicy, Freeze as FreezeSpec, HistoryRetention as RetentionSpec,
+    PublishMode as PublishSpec, Roles, RollbackMode as RollbackSpec, Schema, SchemaConfigMapRef,
+    WarningMode as WarningSpec, Workflow as WorkflowSpec,
 };
 
-use super::FieldError;
+use super::{FieldError, terms};
 
 /// The settings of a namespace, without a schema that is kept in a `ConfigMap`.
 pub fn settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldError> {
@@ -70,8 +71,19 @@ fn governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldError> {
             .map(|given| retention("spec.historyRetention", given))
             .transpose()?,
         goes_with_object: spec.deletion_policy == Some(DeletionPolicy::Delete),
-        freeze: None,
+        freeze: spec.freeze.as_ref().map(freeze).transpose()?,
     })
+}
+
+fn freeze(given: &FreezeSpec) -> Result<Freeze, FieldError> {
+    let from = terms::time("spec.freeze.from", given.from.as_deref())?;
+    let until = terms::time("spec.freeze.until", given.until.as_deref())?;
+    if let Some((from, until)) = from.zip(until).filter(|(from, until)| until <= from) {
+        let detail = format!("{until} is not after spec.freeze.from, {from}; give a later time");
+        return Err(FieldError::new("spec.freeze.until", detail));
+    }
+    let reason = given.reason.clone();
+    Ok(Freeze { from, until, reason })
 }
 
 /// The path that a namespace declares.
@@ -134,7 +146,19 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
         channels,
         max_keys_per_request,
         warnings,
+        default_undo_window,
+        max_undo_window,
     } = given;
+    let default_field = format!("{field}.defaultUndoWindow");
+    let default_undo_window = terms::window(&default_field, default_undo_window.as_deref())?;
+    let max_undo_window = terms::window(&format!("{field}.maxUndoWindow"), max_undo_window.as_deref())?;
+    if let Some((default, max)) = default_undo_window
+        .zip(max_undo_window)
+        .filter(|(default, max)| default > max)
+    {
+        let detail = format!("{default} is longer than maxUndoWindow, {max}; shorten it, or raise the maximum");
+        return Err(FieldError::new(&default_field, detail));
+    }
     let in_range = |number: &u8| (1..=Workflow::MAX_APPROVERS).contains(number);
     let least = u8::try_from(*min_approvers).ok().filter(in_range).ok_or_else(|| {
         let limit = Workflow::MAX_APPROVERS;
@@ -146,8 +170,8 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
     Ok(Workflow {
         require_approval: *require_approval,
         min_approvers: least,
-        default_undo_window: None,
-        max_undo_window: None,
+        default_undo_window,
+        max_undo_window,
         max_keys_per_request: max_keys_per_request
             .map(u16::try_from)
             .transpose()
@@ -241,6 +265,20 @@ mod tests {
     }
 
     #[test]
+    fn the_stamp_binds_the_freeze_and_the_undo_windows() {
+        let digests = [
+            "",
+            r#","freeze":{}"#,
+            r#","freeze":{"until":"2027-01-01T00:00:00Z"}"#,
+            r#","workflow":{}"#,
+            r#","workflow":{"defaultUndoWindow":"1h"}"#,
+            r#","workflow":{"maxUndoWindow":"1h"}"#,
+        ]
+        .map(|more| governance_digest(&spec(more)).expect("it holds"));
+        assert_eq!(BTreeSet::from(digests).len(), digests.len());
+    }
+
+    #[test]
     fn a_projection_makes_the_operator_a_reader() {
         let with = governed(
             r#","projections":[{"configMapName":"payments","format":"json"}],"roles":{"viewer":["key:reader"]}"#,
@@ -296,6 +334,19 @@ mod tests {
             (
                 r#","workflow":{"minApprovers":17}"#,
                 "spec.workflow.minApprovers: 17 given, it must be 1 to 16",
+            ),
+            (
+                r#","workflow":{"defaultUndoWindow":"2h","maxUndoWindow":"1h"}"#,
+                "spec.workflow.defaultUndoWindow: 2h is longer than maxUndoWindow, 1h",
+            ),
+            (
+                r#","workflow":{"maxUndoWindow":"8d"}"#,
+                "spec.workflow.maxUndoWindow: 8d given",
+            ),
+            (r#","freeze":{"from":"Monday"}"#, "spec.freeze.from: "),
+            (
+                r#","freeze":{"from":"2027-01-02T00:00:00Z","until":"2027-01-01T00:00:00Z"}"#,
+                "spec.freeze.until: 2027-01-01T00:00:00.000Z is not after spec.freeze.from",
             ),
             (r#","roles":{"editor":["ada"]}"#, "spec.roles.editor[0]: "),
             (

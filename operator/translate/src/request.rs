@@ -45,6 +45,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
     Ok(RequestSpec {
         reason: spec.reason.clone(),
         on_behalf_of: spec.on_behalf_of.iter().cloned().collect(),
+        terms: super::terms::of_request(spec)?,
         ..changes
     })
 }
@@ -239,6 +240,16 @@ mod tests {
             (r#""operation":"Rollback""#, "spec.toVersion"),
             (r#""operation":"Rollback","toVersion":0"#, "spec.toVersion"),
             (r#""operation":"Govern""#, "spec.operation"),
+            (r#""operation":"Delete","undoWindow":"soon""#, "spec.undoWindow"),
+            (r#""operation":"Delete","undoWindow":"8d""#, "spec.undoWindow"),
+            (
+                r#""operation":"Delete","undoWindow":"0s","autoUndo":true"#,
+                "spec.autoUndo",
+            ),
+            (
+                r#""operation":"Delete","publishAt":"2027-03-01T06:00:00""#,
+                "spec.publishAt",
+            ),
         ] {
             assert_eq!(refused(fields).as_deref(), Some(named), "{fields}");
         }

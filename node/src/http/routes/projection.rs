@@ -6,6 +6,7 @@ use axum::body::Body;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::limits;
+use confman_api::namespaces::FreezeView;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::projection::{
     FailingWebhook, NamespaceStanding, OmittedKey, PendingGovernance, Projection, ProjectionFormat,
@@ -25,11 +26,13 @@ use http::Response;
 use super::collisions::oldest_first;
 use super::config::yaml;
 use super::effective::layers;
+use crate::auth::access::lineage;
 use crate::http::App;
 use crate::http::extract::call::{Call, bad_parameter, storage_problem};
 use crate::http::response::reply;
 use crate::raft::validate::{JudgeError, layout};
 use crate::tasks::webhooks::status::webhooks_view;
+use crate::time::now;
 
 /// The published values of a namespace that is projected.
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
@@ -94,6 +97,11 @@ pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem>
     let governance = pending(state, last.as_ref()).map_err(|error| storage_problem(&error))?;
     let is_undelegated = is_undelegated(state, &path);
     let failing_webhooks = failing_webhooks(state, &path).map_err(|error| storage_problem(&error))?;
+    let (lineage, now) = (lineage(&state.namespaces(), &path), now());
+    let starts = lineage
+        .iter()
+        .filter_map(|it| it.settings.governance.freeze.as_ref()?.from);
+    let next_freeze = starts.filter(|from| *from > now).min();
     let violations = crate::http::off_thread(move || judge.violations(&path)).await?;
     reply::json(&NamespaceStanding {
         keys,
@@ -102,6 +110,8 @@ pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem>
         governance,
         is_undelegated,
         failing_webhooks,
+        freeze: FreezeView::at(&lineage, now),
+        next_freeze,
         violations: match violations {
             Ok(violations) => violations,
             // Too much to look at.

@@ -29,6 +29,8 @@ pub(super) struct Observed {
     pub(super) live: Result<Compared, (&'static str, String)>,
     /// The keys that other `ConfigSet`s list in the same namespace, each with the name of one of them.
     pub(super) claimed: BTreeMap<String, String>,
+    /// When it was observed.
+    pub(super) now: jiff::Timestamp,
 }
 
 impl Observed {

@@ -63,6 +63,7 @@ pub(super) async fn observe(
         earlier,
         live,
         claimed,
+        now: jiff::Timestamp::now(),
     };
     Ok(Some((observed, way.ok().map(|way| way.courier))))
 }

@@ -5,7 +5,7 @@ use kube::ResourceExt;
 
 use super::model::{Child, Observed, Plan, Stage, is_final, state};
 
-/// Finished requests of earlier edits that stay. The audit log keeps all.
+/// Finished requests of earlier edits that stay, besides those that can be undone. The audit log keeps all.
 const KEPT: usize = 3;
 
 /// Decides.
@@ -23,7 +23,10 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         .chain(needless)
         .filter(|request| !is_final(request));
     let open = open.into_iter().map(|request| child(request.as_ref()));
-    let finished = finished.into_iter().skip(KEPT);
+    let finished = finished
+        .into_iter()
+        .skip(KEPT)
+        .filter(|request| !request.is_undoable(observed.now));
     Plan {
         withdraw: open.chain(known_open.map(child)).collect(),
         delete: finished.map(|request| child(request.as_ref())).collect(),

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use confman_api::ids::ConfigKey;
 use confman_crds::{ConfigSetStatus, PublishRequest};
+use confman_translate::terms::UNDONE;
+use confman_translate::text::cut;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt as _;
 
@@ -13,6 +15,8 @@ use crate::runtime::context::Happened;
 
 /// Keys that a message names.
 const MAX_NAMED: usize = 20;
+/// Bytes that a message quotes about an undo, so that its advice is not cut off.
+const MAX_UNDO_BYTES: usize = 1024;
 
 /// The status after `plan` was executed, in which `published` keys were found.
 pub(super) fn status(observed: &Observed, plan: &Plan, published: Vec<String>, now: &Time) -> ConfigSetStatus {
@@ -84,6 +88,16 @@ fn of_stage(observed: &Observed, stage: &Stage, status: &ConfigSetStatus) -> Vec
             );
             conditions::stalled("PrunesClaimedKey", message)
         }
+        (Stage::Drifted(keys), Some(current))
+            if let Some(undone) = condition(current, "Stalled").filter(|stalled| stalled.reason == UNDONE) =>
+        {
+            let message = format!(
+                "request {request} was {}. Not as in the spec: {}. To keep the live values, revert the edit. To try again, {resubmit}",
+                cut(&undone.message, MAX_UNDO_BYTES),
+                named(keys.iter().cloned())
+            );
+            drifted(UNDONE, message)
+        }
         (Stage::Drifted(keys), _) if !keys.iter().any(|key| observed.lists(key)) => {
             let message = format!(
                 "still live, but not in the spec: {}. To prune, {resubmit}",
@@ -96,9 +110,7 @@ fn of_stage(observed: &Observed, stage: &Stage, status: &ConfigSetStatus) -> Vec
                 "changed from elsewhere: {}. To keep the live values, copy them into the spec. To replace them, {resubmit}",
                 named(keys.iter().cloned())
             );
-            let mut wanted = conditions::stalled("Drifted", &message);
-            wanted.push(Wanted::new("Drifted", "True", "ChangedElsewhere", message));
-            wanted
+            drifted("ChangedElsewhere", message)
         }
         (Stage::Create, _) | (Stage::Requested, None) => submitting(),
         (Stage::Gone, _) => {
@@ -109,6 +121,12 @@ fn of_stage(observed: &Observed, stage: &Stage, status: &ConfigSetStatus) -> Vec
         }
         (Stage::Requested, Some(current)) => of_request(current, &resubmit).unwrap_or_else(submitting),
     }
+}
+
+fn drifted(cause: &str, message: String) -> Vec<Wanted> {
+    let mut wanted = conditions::stalled("Drifted", &message);
+    wanted.push(Wanted::new("Drifted", "True", cause, message));
+    wanted
 }
 
 fn of_request(request: &PublishRequest, resubmit: &str) -> Option<Vec<Wanted>> {
@@ -153,14 +171,15 @@ fn named(mut keys: impl Iterator<Item = String>) -> String {
     }
 }
 
-/// The Event for a new conflict, or else for a new reason of `Ready`.
+/// The Event for a new conflict or undo, or else for a new reason of `Ready`.
 pub(super) fn event(old: Option<&ConfigSetStatus>, new: &ConfigSetStatus) -> Option<Happened> {
     let is_new = |found: &&Condition| {
         let mut before = old.iter().flat_map(|old| &old.conditions);
         !before.any(|before| before.type_ == found.type_ && before.reason == found.reason)
     };
     let changed = |type_: &str| new.conditions.iter().filter(is_new).find(|found| found.type_ == type_);
-    let told = changed("Conflict").or_else(|| changed("Ready"))?;
+    let undone = changed("Drifted").filter(|drifted| drifted.reason == UNDONE);
+    let told = changed("Conflict").or(undone).or_else(|| changed("Ready"))?;
     Some(Happened {
         is_warning: told.type_ == "Conflict" || conditions::is_true(&new.conditions, "Stalled"),
         reason: told.reason.clone(),

@@ -4,9 +4,11 @@ use confman_api::client::CourierClient;
 use confman_api::projection::{NamespaceStanding, PendingGovernance};
 use confman_crds::RefusedReview;
 use confman_translate as translate;
+use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
+use super::freeze;
 use super::model::{Done, Known, Observed};
 use super::projection::{self, PROJECTED};
 use super::webhook::{self, SECRET_NOT_READABLE, WEBHOOKS_READY};
@@ -17,7 +19,7 @@ use crate::runtime::context::Context;
 use crate::runtime::signing::Signing;
 
 /// Types of the conditions that are about it.
-pub(super) const CONDITIONS: [&str; 5] = [PROJECTED, SCHEMA_VALID, ROTATION_DUE, WEBHOOKS_READY, DELEGATED];
+pub(super) const CONDITIONS: [&str; 6] = [PROJECTED, SCHEMA_VALID, ROTATION_DUE, WEBHOOKS_READY, DELEGATED, FROZEN];
 /// Types of those among them that are about what stays as it is while the cluster refuses the object.
 pub(super) const LEFT_ALONE: [&str; 1] = [WEBHOOKS_READY];
 const SCHEMA_VALID: &str = "SchemaValid";
@@ -179,7 +181,11 @@ impl Mirror {
             Wanted::new(DELEGATED, "False", "DelegationRemoved", message)
         });
         let told = [&self.projected, &self.webhooks].into_iter().flatten().cloned();
-        told.chain(schema).chain(rotation).chain(undelegated).collect()
+        told.chain(schema)
+            .chain(rotation)
+            .chain(undelegated)
+            .chain(freeze::condition(standing))
+            .collect()
     }
 }
 

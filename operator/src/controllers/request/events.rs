@@ -1,6 +1,7 @@
-//! What is told about a request: each step that is new, and each review that was refused, with the actor's name.
+//! What is told about a request: each step that is new, an undo, and each review that was refused, with the actor's name.
 
-use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview};
+use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone};
+use confman_translate::terms::UNDONE;
 
 use super::status::NOT_LIVE;
 use crate::runtime::conditions;
@@ -13,8 +14,10 @@ pub(super) fn events(old: &PublishRequestStatus, new: &PublishRequestStatus) -> 
         .refused_reviews
         .iter()
         .filter(|refused| !old.refused_reviews.contains(refused));
+    let undo = new.undone.as_ref().filter(|_| old.undone.is_none());
     steps
         .map(|step| recorded(step, new))
+        .chain(undo.map(undone))
         .chain(refused.map(review_refused))
         .collect()
 }
@@ -72,6 +75,16 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
         reason: reason.to_owned(),
         action: format!("{kind} by {actor}"),
         note: format!("{note}, term {term}, index {index}"),
+    }
+}
+
+fn undone(Undone { by, time: _, comment }: &Undone) -> Happened {
+    let why = comment.as_ref().map(|comment| format!(": {comment}"));
+    Happened {
+        is_warning: true,
+        reason: UNDONE.to_owned(),
+        action: format!("Undo by {by}"),
+        note: format!("undone by {by}{}", why.unwrap_or_default()),
     }
 }
 

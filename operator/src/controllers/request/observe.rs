@@ -2,7 +2,9 @@
 
 use confman_api::client::CourierClient;
 use confman_api::ids::RequestId;
+use confman_api::publish_request::Terms;
 use confman_crds::PublishRequest;
+use confman_translate::terms;
 use confman_translate::text::cut;
 use kube::ResourceExt as _;
 
@@ -41,6 +43,8 @@ pub(super) async fn observe(seen: &RequestSummary, context: &Context) -> Result<
     let way = reach::namespace(&namespace, &object.spec.namespace_ref.name, context).await?;
     let version = 1 + u16::from(object.spec.changes.len() > 1);
     let way = way.and_then(|way| way.needs_version(version, "a change set"));
+    let has_terms = terms::of_request(&object.spec).is_ok_and(|terms| terms != Terms::default());
+    let way = way.and_then(|way| way.needs_version(1 + u16::from(has_terms), "undoWindow, autoUndo or publishAt"));
     let revision = way.as_ref().ok().and_then(|way| way.revision);
     let (view, courier) = match way {
         Err((reason, message)) => (View::NotYet(reason, message), None),

@@ -5,8 +5,9 @@ use confman_api::internal::{
     WithdrawRequest,
 };
 use confman_api::principal::Principal;
-use confman_crds::Review;
+use confman_crds::{RefusedReview, Review};
 use confman_translate as translate;
+use confman_translate::terms::FROZEN;
 use kube::{Resource as _, ResourceExt as _};
 
 use super::model::{Observed, Plan, Relay, View};
@@ -64,16 +65,26 @@ fn relays(observed: &Observed, known: &PublishRequestView) -> Vec<Relay> {
         let told = status
             .refused_reviews
             .iter()
-            .find(|refused| refused.reviewer == review.reviewer && refused.decision == review.decision);
+            .find(|refused| is_refusal_of(refused, review));
         let answer = observed.answers.to(whether_it_counts(review, observed.revision));
         match (answer, told) {
             (Some(Verdict::Refused(reason, message)), _) => Relay::Refused(refused(review, reason, message)),
             // Why it was refused while that mattered says more than that it is too late now.
             (_, Some(told)) if known.state.is_final() => Relay::Refused(told.clone()),
+            // Sent again after a freeze, it would publish at a time that nobody chose.
+            (_, Some(told)) if told.reason == FROZEN => Relay::Refused(told.clone()),
             (Some(Verdict::Accepted(())) | None, _) => relay(observed, review),
         }
     })
     .collect()
+}
+
+/// Some refusals are final for the review that they answer, but its reviewer can write a new one.
+fn is_refusal_of(refused: &RefusedReview, review: &Review) -> bool {
+    let is_same_stamp = refused.reviewed_at.as_ref() == review.stamp.as_ref().map(|stamp| &stamp.time);
+    refused.reviewer == review.reviewer
+        && refused.decision == review.decision
+        && (is_same_stamp || (review.decision != "Undo" && refused.reason != FROZEN))
 }
 
 /// True if the cluster knows of the review, and has nothing to learn from it.

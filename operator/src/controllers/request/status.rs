@@ -1,10 +1,11 @@
 //! Says in the object's status what the cluster says: never more, and never a review.
 
 use confman_api::internal::{Operation, PublishRequestView, RequestState, StepKind};
+use confman_api::principal::Principal;
 use confman_api::publish_request::StepView;
 use confman_api::warning::Warning;
-use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Violation};
-use confman_translate::changes;
+use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone, Violation};
+use confman_translate::{changes, terms};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -125,6 +126,13 @@ fn mirror(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     status.required_approvals = Some(i32::from(required));
     status.counted_approvals = i32::try_from(counted).ok();
     status.published_version = request.published_version.map(number);
+    status.undo_window = request.undo_window.map(|window| window.to_string());
+    status.undo_until = request.undo_until.map(|until| until.to_string());
+    status.undone = request.undone.as_ref().map(|undone| Undone {
+        by: undone.by.to_string(),
+        time: undone.at.to_string(),
+        comment: undone.comment.clone(),
+    });
     let changed = request.changes.iter().filter(|change| !change.unchanged);
     let base_versions = changed.map(|change| (change.key.to_string(), number(change.base_version)));
     status.base_versions = (!request.changes.is_empty()).then(|| base_versions.collect());
@@ -172,7 +180,17 @@ fn conditions_of(request: &PublishRequestView) -> Vec<Wanted> {
         RequestState::PendingReview | RequestState::Approved => {
             return vec![accepted("the cluster has it".to_owned()), waiting(request)];
         }
-        RequestState::Published => conditions::ready(published_reason(request), published(request)),
+        RequestState::Published if let Some(undone) = &request.undone => {
+            let message = terms::undone(&undone.by, &undone.at, undone.comment.as_deref());
+            conditions::stalled(terms::UNDONE, message)
+        }
+        RequestState::Published => {
+            let window = request.undo_until.map(|until| format!("; undo window until {until}"));
+            conditions::ready(
+                published_reason(request),
+                published(request) + &window.unwrap_or_default(),
+            )
+        }
         RequestState::Rejected => conditions::stalled("Rejected", ended("rejected by")),
         RequestState::Withdrawn => conditions::stalled("Withdrawn", ended("withdrawn by")),
         // Manifests that stay in Git are applied again and again: nothing is wrong with the object.
@@ -180,6 +198,10 @@ fn conditions_of(request: &PublishRequestView) -> Vec<Wanted> {
             let mut wanted = conditions::ready("AlreadyApplied", already_applied(request));
             wanted.push(Wanted::new("Live", "False", "ValueChangedSince", NOT_LIVE));
             wanted
+        }
+        // The leader ended it, when its time had come.
+        RequestState::Superseded if let Some(last) = last.filter(|last| last.actor == Principal::courier()) => {
+            conditions::stalled("Superseded", last.comment.clone().unwrap_or_default())
         }
         RequestState::Superseded => conditions::stalled("Superseded", ended("approved too late by")),
     };
@@ -200,6 +222,7 @@ fn waiting(request: &PublishRequestView) -> Wanted {
         );
         return Wanted::new("Approved", status, "Outdated", message);
     }
+    let held = request.review.as_ref().and_then(|review| review.waiting.as_ref());
     let (reason, message) = match last {
         Some(last) if last != request.base_version => {
             let message = format!(
@@ -209,13 +232,23 @@ fn waiting(request: &PublishRequestView) -> Wanted {
             );
             ("Outdated", message)
         }
+        Some(_) | None if is_approved && let Some(held) = held => {
+            (held.reason.as_str(), format!("approved; {}", held.message))
+        }
         Some(_) | None if is_approved => {
             let message = "approved; a publisher or admin publishes it, with a review whose decision is Publish";
             ("WaitingForPublisher", message.to_owned())
         }
         Some(_) | None => {
-            let message = format!("{counted} of {required} approvals; status.eligibleApprovers says who can give them");
-            ("WaitingForReviews", message)
+            let mut parts = vec![format!(
+                "{counted} of {required} approvals; status.eligibleApprovers says who can give them"
+            )];
+            parts.extend(terms::describe(terms::of_view(request)));
+            parts.extend(
+                held.filter(|held| held.reason == terms::FROZEN)
+                    .map(|held| held.message.clone()),
+            );
+            ("WaitingForReviews", parts.join("; "))
         }
     };
     Wanted::new("Approved", status, reason, message)

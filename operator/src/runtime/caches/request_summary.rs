@@ -83,6 +83,7 @@ pub struct ReferenceSummary {
 
 /// Part of the status.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct StatusSummary {
     /// As in the status.
     #[serde(default)]
@@ -93,6 +94,10 @@ pub struct StatusSummary {
     /// As many as there are.
     #[serde(default, skip_serializing)]
     reviews: Vec<IgnoredAny>,
+    #[serde(default, skip_serializing)]
+    undo_until: Option<String>,
+    #[serde(default, skip_serializing)]
+    undone: Option<IgnoredAny>,
 }
 
 /// Part of a recorded step.
@@ -114,10 +119,21 @@ const TRACKING: [&str; 6] = [
 ];
 
 impl RequestSummary {
-    /// True once nothing more can happen to it.
+    /// True once it is decided. A published one may still be undone: see [`Self::undo_until`].
     pub fn is_final(&self) -> bool {
         let state = self.status.state.as_deref();
         matches!(state, Some("Published" | "Rejected" | "Withdrawn" | "Superseded"))
+    }
+
+    /// When its undo window ends or has ended, unless it is undone.
+    pub fn undo_until(&self) -> Option<jiff::Timestamp> {
+        let until = self.status.undo_until.as_ref().filter(|_| self.status.undone.is_none());
+        until?.parse().ok()
+    }
+
+    /// Whether its undo window is open. Undoing through Kubernetes needs the object, so it must stay.
+    pub fn is_undoable(&self, now: jiff::Timestamp) -> bool {
+        self.undo_until().is_some_and(|until| now <= until)
     }
 
     /// The whole object as it was seen, where it is kept and can be parsed.

@@ -15,6 +15,8 @@ pub(super) struct Changes {
     requests: BTreeSet<String>,
     /// Keys that have another value, or none any more, with their namespaces.
     values: BTreeSet<(ConfigKey, NamespacePath)>,
+    /// Namespaces with new settings, which may freeze their descendants too.
+    governed: BTreeSet<NamespacePath>,
     /// Whether what governs the cluster as a whole has changed: who declares what, among it.
     everywhere: bool,
 }
@@ -23,6 +25,12 @@ impl Changes {
     /// One more.
     pub(super) fn add(&mut self, change: &ChangeView) {
         self.everywhere |= change.action == AuditAction::ClusterGoverned;
+        if matches!(
+            change.action,
+            AuditAction::NamespaceCreated | AuditAction::NamespaceUpdated
+        ) {
+            self.governed.insert(change.namespace.clone());
+        }
         let is_seen_below = ChangeKind::of(change.action) != ChangeKind::Workflow;
         self.places.insert((change.namespace.clone(), is_seen_below));
         if ChangeKind::of(change.action) == ChangeKind::Values {
@@ -53,9 +61,17 @@ impl Changes {
         of_key.map(|(_, namespace)| namespace)
     }
 
+    /// Whether `path` or one of its ancestors has new settings.
+    pub(super) fn govern(&self, path: &str) -> bool {
+        let covers = |governed: &NamespacePath| {
+            NamespacePath::parse(path).is_ok_and(|path| path == *governed || path.is_below(governed))
+        };
+        self.governed.iter().any(covers)
+    }
+
     /// Whether `object` shows something that has changed.
     pub(super) fn concern(&self, object: &ConfigNamespace) -> bool {
-        if self.everywhere {
+        if self.everywhere || self.govern(&object.spec.path) {
             return true;
         }
         let Ok(path) = NamespacePath::parse(&object.spec.path) else {
@@ -112,6 +128,14 @@ mod tests {
         assert!(changes.changed("limit").map(NamespacePath::as_str).eq(["/teams"]));
         assert_eq!(changes.changed("colour").count(), 0);
         assert!(changes.moved(Some("pr-7")) && !changes.moved(Some("pr-8")) && !changes.moved(None));
+    }
+
+    #[test]
+    fn new_settings_concern_all_descendants() {
+        let mut changes = Changes::default();
+        changes.add(&change("namespace.updated", "/teams", None));
+        assert!(changes.concern(&object("/teams/payments", false)) && changes.govern("/teams"));
+        assert!(!changes.govern("/teams-b") && !changes.govern("/"));
     }
 
     #[test]

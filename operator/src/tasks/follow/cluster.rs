@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman_api::client::{ClientError, Watch, Watched};
-use confman_api::ids::{NamespacePath, RequestId};
+use confman_api::ids::RequestId;
 use confman_api::watch::{AuditAction, ChangeView};
 use confman_crds::ConfigNamespace;
 use kube::ResourceExt as _;
@@ -131,19 +131,28 @@ impl Stream<'_> {
             .for_namespaces(&self.context.known.namespaces.state_filter(concerned));
         // Those for a key that has another value now are outdated: whoever is asked to review them must read so.
         let concerned = |seen: &RequestSummary| {
-            let is_outdated = || changes.changed(&seen.spec.key).any(|path| self.is_for(seen, path));
-            !seen.is_final() && (changes.moved(seen.metadata.uid.as_deref()) || is_outdated())
+            let has_moved = changes.moved(seen.metadata.uid.as_deref());
+            if seen.is_final() {
+                return has_moved && seen.undo_until().is_some();
+            }
+            let is_outdated = || {
+                let mut changed = changes.changed(&seen.spec.key);
+                changed.any(|changed| self.is_for(seen, |path| path == changed.as_str()))
+            };
+            // A freeze may have begun or ended.
+            let is_approved = seen.status.state.as_deref() == Some("Approved");
+            has_moved || is_outdated() || (is_approved && self.is_for(seen, |path| changes.govern(path)))
         };
         for seen in self.context.known.requests.state_filter(concerned) {
             let _ = self.bells.requests.unbounded_send(ObjectRef::from_obj(seen.as_ref()));
         }
     }
 
-    /// Whether a request is for a key of `path` in this cluster.
-    fn is_for(&self, seen: &RequestSummary, path: &NamespacePath) -> bool {
+    /// Whether a request is for a namespace of this cluster whose path `matches`.
+    fn is_for(&self, seen: &RequestSummary, matches: impl FnOnce(&str) -> bool) -> bool {
         let name = ObjectRef::new(&seen.spec.namespace_ref.name).within(&seen.namespace().unwrap_or_default());
         let object = self.context.known.namespaces.get(&name);
-        object.is_some_and(|object| self.is_in_cluster(&object) && object.spec.path == path.as_str())
+        object.is_some_and(|object| self.is_in_cluster(&object) && matches(&object.spec.path))
     }
 
     fn is_in_cluster(&self, object: &ConfigNamespace) -> bool {

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_api::digest::Digest;
 use confman_api::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_api::internal::{PublishRequest as Recorded, RequestState, Step};
-use confman_api::publish_request::ReviewView;
+use confman_api::publish_request::{ReviewView, UndoneView};
 use confman_crds::{PublishRequest, PublishRequestStatus};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::controllers::request::model::Done;
-use crate::controllers::request::{events, status};
+use crate::controllers::request::{events, requeue, status};
 use crate::node_client::answers::Holding;
 use crate::runtime::reach::NAMESPACE_MISSING;
 
@@ -104,6 +104,68 @@ fn known(state: RequestState, steps: &[(StepKind, &str)]) -> View {
         review: Some(review),
         ..request
     }))
+}
+
+/// An approved request that waits until one minute after the epoch.
+fn held(reason: &str, message: &str) -> View {
+    let mut view = known(RequestState::Approved, &[(StepKind::Approved, "bob")]);
+    if let View::Known(request) = &mut view
+        && let Some(review) = &mut request.review
+    {
+        let waiting = json!({"reason": reason, "message": message, "until": "1970-01-01T00:01:00Z"});
+        review.waiting = serde_json::from_value(waiting).expect("a hold");
+    }
+    view
+}
+
+/// A published request whose undo window ends one minute after the epoch.
+fn undoable(undone_by: Option<&str>) -> View {
+    let mut view = known(RequestState::Published, &[(StepKind::Approved, "bob")]);
+    if let View::Known(request) = &mut view {
+        request.undo_until = Some(Timestamp::from_millis(60_000));
+        request.undone = undone_by.map(|by| UndoneView {
+            by: Principal::user(by),
+            at: Timestamp::from_millis(0),
+            position: LogPosition { term: 1, index: 20 },
+            comment: Some("too high".to_owned()),
+        });
+    }
+    view
+}
+
+#[test]
+fn a_refused_undo_or_publish_is_sent_again_only_when_it_is_written_again() {
+    for (decision, reason, view) in [
+        ("Undo", "Forbidden", undoable(None)),
+        ("Publish", "Frozen", held("Frozen", "")),
+    ] {
+        let mut observed = observed(&[review("bob", decision)], view);
+        let status = observed.object.status.as_mut().expect("a status");
+        status.refused_reviews = vec![refused(&status.reviews[0], reason, "no")];
+        assert_eq!(outline(&observed), format!("[refused {reason} of bob]"));
+        let status = observed.object.status.as_mut().expect("a status");
+        status.refused_reviews[0].reviewed_at = Some("1969-01-01T00:00:00Z".to_owned());
+        assert_eq!(outline(&observed), format!("[relay {decision} by bob]"));
+    }
+    assert_eq!(
+        outline(&observed(&[review("ada", "Undo")], undoable(Some("bob")))),
+        "[]"
+    );
+}
+
+#[test]
+fn a_request_is_reconciled_when_its_hold_or_undo_window_ends() {
+    let seconds = |view: View, now: i64| {
+        let View::Known(request) = view else {
+            unreachable!("it is known")
+        };
+        requeue::delay(&request, jiff::Timestamp::from_second(now).expect("in range")).map(|delay| delay.as_secs())
+    };
+    assert_eq!(seconds(held("Frozen", ""), 50), Some(11));
+    assert_eq!(seconds(held("Frozen", ""), 70), Some(300));
+    assert_eq!(seconds(undoable(None), 50), Some(11));
+    assert_eq!(seconds(undoable(None), 70), None);
+    assert_eq!(seconds(undoable(Some("bob")), 50), None);
 }
 
 fn outline(observed: &Observed) -> String {
@@ -257,6 +319,15 @@ fn the_committed_statuses_for_gitops_tools_are_current() {
         ("withdrawn", known(Withdrawn, &[(StepKind::Withdrawn, "ada")])),
         ("superseded", known(Superseded, &[(StepKind::Superseded, "bob")])),
         ("applied before", applied_before),
+        (
+            "scheduled",
+            held("Scheduled", "it is scheduled for 1970-01-01T00:01:00.000Z"),
+        ),
+        (
+            "frozen",
+            held("Frozen", "/teams is frozen until 1970-01-01T00:01:00.000Z"),
+        ),
+        ("undone", undoable(Some("bob"))),
     ];
     let statuses = states.map(|(state, view)| (state, status_of(&observed(&[], view))));
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");

@@ -1,0 +1,23 @@
+//! When a request is reconciled again although neither its object nor the Raft log has changed.
+
+use std::time::Duration;
+
+use confman_api::ids::Timestamp;
+use confman_api::internal::PublishRequestView;
+
+use crate::runtime::backoff::until;
+
+/// What needs somebody's hand, or waits for people, is looked at again after this.
+pub(crate) const AGAIN: Duration = Duration::from_mins(5);
+
+/// The delay for a request that the cluster has as `view`; none once nothing more can happen to it.
+pub(super) fn delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
+    let before = |end: Timestamp| Some(until(end, now)?.min(AGAIN));
+    if view.state.is_final() {
+        // In case the watch of the cluster misses an undo over HTTP.
+        return view.undo_until.filter(|_| view.undone.is_none()).and_then(before);
+    }
+    // Then it may wait for something else: a freeze, or a publisher.
+    let held_until = view.review.as_ref().and_then(|review| review.waiting.as_ref()?.until);
+    Some(held_until.and_then(before).unwrap_or(AGAIN))
+}

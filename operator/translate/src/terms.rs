@@ -1,0 +1,152 @@
+//! `undoWindow`, `autoUndo` and `publishAt`: what reviewers approve besides the values.
+
+use std::fmt::Display;
+
+use confman_api::ids::{Period, Timestamp};
+use confman_api::namespace::Workflow;
+use confman_api::publish_request::{PublishRequestView, Terms};
+use confman_crds::{
+    ConfigNamespace, ConfigSetEdit, ConfigSetSpec, PublishMode, PublishRequest, PublishRequestSpec,
+    PublishRequestStatus,
+};
+
+use super::{FieldError, parsed};
+
+/// Reason of conditions and Events: a published request was undone.
+pub const UNDONE: &str = "Undone";
+/// Reason of conditions and refusals, and a condition of a `ConfigNamespace`: a freeze is in force.
+pub const FROZEN: &str = "Frozen";
+
+const UNDO_WINDOW: &str = "spec.undoWindow";
+const PUBLISH_AT: &str = "spec.publishAt";
+
+/// The terms that a request asks for.
+pub fn of_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
+    parse(spec.undo_window.as_deref(), spec.auto_undo, spec.publish_at.as_deref())
+}
+
+/// The terms that reviewers approve: those of the spec, with the undo window that the status reports.
+pub fn in_force(request: &PublishRequest) -> Result<Terms, FieldError> {
+    let asked = of_request(&request.spec)?;
+    let reported = request.status.as_ref().and_then(|status| status.undo_window.as_deref());
+    let window = asked.undo_window.or(period("status.undoWindow", reported)?);
+    Ok(Terms {
+        undo_window: window.filter(|window| *window != Period::ZERO),
+        ..asked
+    })
+}
+
+pub(crate) fn of_set(spec: &ConfigSetSpec) -> Result<Terms, FieldError> {
+    parse(spec.undo_window.as_deref(), spec.auto_undo, spec.publish_at.as_deref())
+}
+
+pub(crate) fn of_edit(edit: &ConfigSetEdit) -> Result<Terms, FieldError> {
+    parse(edit.undo_window.as_deref(), edit.auto_undo, edit.publish_at.as_deref())
+}
+
+/// The terms of a request as the nodes report them.
+pub fn of_view(view: &PublishRequestView) -> Terms {
+    Terms {
+        undo_window: view.undo_window,
+        auto_undo: view.auto_undo,
+        publish_at: view.publish_at,
+    }
+}
+
+fn parse(undo_window: Option<&str>, auto_undo: bool, publish_at: Option<&str>) -> Result<Terms, FieldError> {
+    let undo_window = window(UNDO_WINDOW, undo_window)?;
+    if auto_undo && undo_window == Some(Period::ZERO) {
+        let detail = "it needs an undo window; set spec.undoWindow to a period such as 1h, or remove autoUndo";
+        return Err(FieldError::new("spec.autoUndo", detail));
+    }
+    Ok(Terms {
+        undo_window,
+        auto_undo,
+        publish_at: time(PUBLISH_AT, publish_at)?,
+    })
+}
+
+fn period(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
+    parsed(field, text.map(Period::parse).transpose())
+}
+
+/// An undo window within the limit for all namespaces.
+pub(crate) fn window(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
+    let limit = Workflow::MAX_UNDO_WINDOW;
+    match period(field, text)? {
+        Some(window) if window > limit => Err(FieldError::new(field, format!("{window} given, the limit is {limit}"))),
+        window => Ok(window),
+    }
+}
+
+pub(crate) fn time(field: &str, text: Option<&str>) -> Result<Option<Timestamp>, FieldError> {
+    parsed(field, text.map(Timestamp::parse).transpose())
+}
+
+/// Refuses a `publishAt` that has passed.
+pub fn check_schedule(terms: Terms, now: Timestamp) -> Result<(), FieldError> {
+    match terms.publish_at {
+        Some(at) if at <= now => Err(FieldError::new(
+            PUBLISH_AT,
+            format!("{at} is in the past; give a later time, or remove it to publish on approval"),
+        )),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Refuses terms that `namespace` itself forbids. Only the nodes know the rules of its ancestors.
+pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), FieldError> {
+    let workflow = namespace.spec.workflow.as_ref();
+    if terms.publish_at.is_some() && workflow.is_some_and(|workflow| workflow.publish == Some(PublishMode::Manual)) {
+        let detail = "workflow.publish is manual, so a publisher chooses the time; remove it";
+        return Err(FieldError::new(PUBLISH_AT, detail));
+    }
+    let limit = workflow.and_then(|workflow| Period::parse(workflow.max_undo_window.as_deref()?).ok());
+    match terms.undo_window.zip(limit) {
+        Some((window, limit)) if window > limit => Err(FieldError::new(
+            UNDO_WINDOW,
+            format!(
+                "{window} is longer than workflow.maxUndoWindow of {}, which is {limit}; shorten it",
+                namespace.spec.path
+            ),
+        )),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Refuses an undo that the status rules out. Only the nodes know whether a key has changed since.
+pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(), String> {
+    const REVERT: &str = "request the old values with `kubectl confman revert`";
+    let state = status.state.as_deref().unwrap_or("not accepted yet");
+    let until = status
+        .undo_until
+        .as_deref()
+        .and_then(|until| Timestamp::parse(until).ok());
+    Err(match (&status.undone, until) {
+        _ if state != "Published" => format!("the request is {state}; only a published one can be undone"),
+        (Some(undone), _) => format!("the request was undone already, by {}", undone.by),
+        (None, None) => format!("the request has no undo window; {REVERT}"),
+        (None, Some(until)) if until < now => format!("its undo window ended at {until}; {REVERT}"),
+        (None, Some(_)) => return Ok(()),
+    })
+}
+
+/// Who undid a request, when and why.
+pub fn undone(by: &impl Display, at: &impl Display, comment: Option<&str>) -> String {
+    let why = comment.map(|comment| format!(": {comment}"));
+    format!("undone by {by} at {at}{}", why.unwrap_or_default())
+}
+
+/// The terms in words, such as `undo window 1h`; none without any.
+pub fn describe(terms: Terms) -> Option<String> {
+    let window = terms.undo_window.filter(|window| *window != Period::ZERO);
+    let parts = [
+        terms.publish_at.map(|at| format!("scheduled for {at}")),
+        window.map(|window| format!("undo window {window}")),
+        terms
+            .auto_undo
+            .then(|| "automatic undo if the rollout fails".to_owned()),
+    ];
+    let parts: Vec<_> = parts.into_iter().flatten().collect();
+    (!parts.is_empty()).then(|| parts.join(", "))
+}
