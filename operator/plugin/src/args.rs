@@ -8,7 +8,7 @@ use crate::connection::Options;
 use crate::suggested;
 
 const EXIT_CODES: &str = "\
-Exit codes: 0 success, 1 failure, 2 usage error, 3 denied or rejected, 4 not found, 5 timeout, 6 integrity failure, \
+Exit codes: 0 success, 1 failure, 2 usage error, 3 denied, rejected or undone, 4 not found, 5 timeout, 6 integrity failure, \
 7 differences found (with --exit-code).
 
 A KEY is NAMESPACE/KEY, where NAMESPACE is the name of a ConfigNamespace (payments/rate-limit), or a whole path \
@@ -62,6 +62,26 @@ mod tests {
         for command in ["tree", "watch"] {
             let args = Args::try_parse_from(["kubectl-confman", command, "payments"]).expect("it makes sense");
             assert_eq!(args.options.namespace, None, "{command}");
+        }
+    }
+
+    #[test]
+    fn wait_takes_no_following_word_as_its_value() {
+        let parses = |line: &str| Args::try_parse_from(format!("kubectl-confman submit {line}").split(' ')).is_ok();
+        for line in [
+            "--wait a/b 1",
+            "-w a/b 1",
+            "-wr why a/b 1",
+            "a/b --wait=delivered 1 --timeout 1m",
+        ] {
+            assert!(parses(line), "{line}");
+        }
+        for line in [
+            "a/b 1 --wait=soon",
+            "a/b 1 --timeout 1m",
+            "a/b 1 --publish-at 2020-01-01T00:00:00Z",
+        ] {
+            assert!(!parses(line), "{line}");
         }
     }
 

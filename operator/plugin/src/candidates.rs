@@ -12,7 +12,7 @@ use kube::config::Kubeconfig;
 
 use crate::connection::{Connection, Options};
 use crate::governance::Governed;
-use crate::request::{is_final, requester, subject};
+use crate::request::{is_final, is_undoable, requester, subject};
 use crate::suggested::quoted;
 use crate::text::plain;
 
@@ -41,6 +41,15 @@ pub(crate) fn for_option(option: Arg) -> Arg {
 
 /// Requests that are open.
 pub(crate) fn requests() -> Vec<CompletionCandidate> {
+    requests_that(|request| !is_final(request))
+}
+
+/// Requests whose undo window is open.
+pub(crate) fn undoable() -> Vec<CompletionCandidate> {
+    requests_that(is_undoable)
+}
+
+fn requests_that(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCandidate> {
     let offered = |request: &PublishRequest| {
         let spec = &request.spec;
         let about = format!(
@@ -54,7 +63,7 @@ pub(crate) fn requests() -> Vec<CompletionCandidate> {
         let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
         requests
             .iter()
-            .filter(|request| !is_final(request))
+            .filter(|request| matches(request))
             .map(offered)
             .collect()
     })

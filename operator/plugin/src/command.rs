@@ -22,6 +22,7 @@ mod status;
 mod submit;
 mod tree;
 mod ui;
+mod undo;
 mod watch;
 mod whoami;
 mod withdraw;
@@ -73,6 +74,8 @@ pub(crate) enum Command {
     Publish(Consent),
     /// Withdraw your own request.
     Withdraw(withdraw::Withdraw),
+    /// Undo a published request alone, within its undo window.
+    Undo(undo::Undo),
     /// List the versions of a key.
     History(history::History),
     /// Submit a rollback of a key to an earlier version.
@@ -123,6 +126,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Reject(args) => decide::run(&connection()?, &args, Decision::Reject).await,
         Command::Publish(args) => decide::run(&connection()?, &args, Decision::Publish).await,
         Command::Withdraw(args) => withdraw::run(&connection()?, &args).await,
+        Command::Undo(args) => undo::run(&connection()?, &args.consent).await,
         Command::History(args) => history::run(&connection()?, &args).await,
         Command::Rollback(args) => rollback::run(&connection()?, &args).await,
         Command::Revert(args) => restore::revert(&connection()?, &args).await,
@@ -148,6 +152,7 @@ async fn run_direct(options: &Options, command: &Command) -> Option<Result<(), F
         Command::Reject(args) => args.deciding(Decision::Reject),
         Command::Publish(args) => args.deciding(Decision::Publish),
         Command::Withdraw(args) => args.deciding(),
+        Command::Undo(args) => args.consent.deciding(Decision::Undo),
         Command::Review(args) => {
             let name = args.name.as_deref();
             chosen(name.map_or(Target::Any, Target::Request)).await?;

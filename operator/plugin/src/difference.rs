@@ -18,8 +18,8 @@ use crate::connection::Connection;
 use crate::failure::{Failure, Kind};
 use crate::nodes::{Nodes, value_of};
 use crate::request::{
-    Checked, approvals, asked, check, diff_lines, is_final, labelled, operations, outdated, requester, state, subject,
-    who_can_approve,
+    Checked, approvals, asked, check, diff_lines, held, is_final, labelled, operations, outdated, requester, state,
+    subject, undone, who_can_approve,
 };
 use crate::table::WAITING;
 use crate::text::plain;
@@ -68,6 +68,14 @@ impl Difference {
         Self {
             text: diff.or_else(asked_for).unwrap_or_default(),
             missing: None,
+        }
+    }
+
+    /// The change that takes this one back.
+    pub(crate) fn inverse(self) -> Self {
+        Self {
+            text: changes::inverse(&self.text),
+            ..self
         }
     }
 
@@ -180,12 +188,18 @@ pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Differe
         .filter(|spec| !spec.is_set())
         .and_then(|spec| spec.value);
     let value_type = value.map(|value| value.value_type().to_string());
+    let terms = translate::terms::in_force(object)
+        .ok()
+        .and_then(translate::terms::describe);
+    let undo = undone(&status).or_else(|| Some(format!("until {}", status.undo_until.as_ref()?)));
     let text = labelled([
         ("Request", object.name_any()),
         ("Key", subject(path, spec)),
         ("Operation", asked_for),
         ("Type", value_type.unwrap_or_default()),
         ("State", state(object).to_owned()),
+        ("Waiting", held(&status).unwrap_or_default().to_owned()),
+        ("Undo", undo.unwrap_or_default()),
         ("Outdated", outdated(&status).unwrap_or_default().to_owned()),
         (
             "Requested by",
@@ -193,6 +207,7 @@ pub(crate) fn describe(object: &PublishRequest, path: &str, difference: &Differe
         ),
         ("On behalf of", spec.on_behalf_of.join(", ")),
         ("Reason", spec.reason.clone().unwrap_or_default()),
+        ("Terms", terms.unwrap_or_default()),
         ("Approvals", approvals(&status) + &who_can_approve(&status)),
         ("Digest", status.digest.clone().unwrap_or_default()),
     ]);

@@ -20,7 +20,7 @@ use crate::text::{age, excerpt, plain};
 /// No key has more versions than this in practice; trying them all takes well under a second.
 const MOST_VERSIONS: u64 = 100_000;
 
-/// Whether nothing can happen to a request any more.
+/// Whether a request is decided. A published one may still be undone.
 pub(crate) fn is_final(object: &PublishRequest) -> bool {
     matches!(state(object), "Published" | "Rejected" | "Withdrawn" | "Superseded")
 }
@@ -128,6 +128,30 @@ pub(crate) fn outdated(status: &PublishRequestStatus) -> Option<&str> {
     Some(&outdated.message)
 }
 
+/// Why an approved request is not published yet, if its `publishAt` or a freeze holds it back.
+pub(crate) fn held(status: &PublishRequestStatus) -> Option<&str> {
+    let mut conditions = status.conditions.iter();
+    let held = conditions.find(|it| it.type_ == "Approved" && ["Scheduled", "Frozen"].contains(&it.reason.as_str()))?;
+    Some(&held.message)
+}
+
+/// Whether its undo window is open and unused. The nodes also check that its keys have not changed since.
+pub(crate) fn is_undoable(object: &PublishRequest) -> bool {
+    let status = object.status.as_ref().filter(|status| status.undone.is_none());
+    let until = status.and_then(|status| status.undo_until.as_ref()?.parse::<Timestamp>().ok());
+    until.is_some_and(|until| Timestamp::now() <= until)
+}
+
+/// `undone by user:bob at …: why`.
+pub(crate) fn undone(status: &PublishRequestStatus) -> Option<String> {
+    let undone = status.undone.as_ref()?;
+    Some(translate::terms::undone(
+        &undone.by,
+        &undone.time,
+        undone.comment.as_deref(),
+    ))
+}
+
 /// One line for each label that has a content; further lines of it stand below the first.
 pub(crate) fn labelled(fields: impl IntoIterator<Item = (&'static str, String)>) -> String {
     let mut text = String::new();
@@ -197,6 +221,7 @@ pub(crate) fn check(object: &PublishRequest, namespace: &ConfigNamespace) -> Res
     if changes.iter().any(|change| change.to_version.is_some()) {
         return Ok(Checked::Elsewhere);
     }
+    let terms = translate::terms::in_force(object).map_err(|error| alarm(error.to_string()))?;
     let digest_on = |change: &KeyChange, base_version| {
         content_digest(&Content {
             cluster_id: &cluster_id,
@@ -211,7 +236,7 @@ pub(crate) fn check(object: &PublishRequest, namespace: &ConfigNamespace) -> Res
     let checked = if let [only] = changes.as_slice() {
         // The version that it was made against is in the digest and not in the object.
         (0..=MOST_VERSIONS)
-            .find(|version| digest_on(only, *version) == said)
+            .find(|version| terms.bind(digest_on(only, *version)) == said)
             .map(Checked::Content)
     } else {
         let bases = object.status.as_ref().and_then(|status| status.base_versions.as_ref());
@@ -219,7 +244,7 @@ pub(crate) fn check(object: &PublishRequest, namespace: &ConfigNamespace) -> Res
         let contents = changes
             .iter()
             .filter_map(|change| Some(digest_on(change, base_of(change)?)));
-        (change_set_digest(&contents.collect::<Vec<_>>()) == said).then_some(Checked::Set)
+        (terms.bind(change_set_digest(&contents.collect::<Vec<_>>())) == said).then_some(Checked::Set)
     };
     checked.ok_or_else(|| alarm(format!("the digest {said} is not of the change that it shows")))
 }
@@ -259,6 +284,7 @@ pub(crate) fn who_can_approve(status: &PublishRequestStatus) -> String {
 mod tests {
     use confman_api::ids::ConfigKey;
     use confman_api::internal::Operation;
+    use confman_api::publish_request::Terms;
     use serde_json::json;
 
     use super::*;
@@ -274,6 +300,18 @@ mod tests {
             to_version: None,
         };
         content_digest(&content).to_string()
+    }
+
+    #[test]
+    fn a_status_cannot_hide_the_undo_window_that_is_approved() {
+        let terms: Terms = serde_json::from_value(json!({"undoWindow": "1h"})).expect("terms");
+        let bound = terms.bind(Digest::parse(&digest("1000", 0)).expect("a digest"));
+        let checked = |window: Option<&str>| {
+            let (request, namespace) = example(&json!({"digest": bound, "undoWindow": window}));
+            check(&request, &namespace).map_err(|failure| failure.kind)
+        };
+        assert_eq!(checked(Some("1h")), Ok(Checked::Content(0)));
+        assert_eq!(checked(None), Err(Kind::Alarm));
     }
 
     #[test]

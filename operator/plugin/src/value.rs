@@ -17,6 +17,7 @@ use crate::infer::{Inference, Said};
 use crate::output::tell;
 use crate::place::Place;
 use crate::suggested::KUBECTL_CONFMAN;
+use crate::terms::TermOptions;
 use crate::text::plain;
 use crate::{candidates, files};
 
@@ -53,6 +54,8 @@ pub(crate) struct About {
     /// A co-author of the change, who cannot approve it; can be repeated.
     #[arg(long, value_name = "USER")]
     pub(crate) on_behalf_of: Vec<String>,
+    #[command(flatten)]
+    pub(crate) terms: TermOptions,
 }
 
 impl Change {
@@ -151,6 +154,7 @@ impl About {
         if !self.on_behalf_of.is_empty() {
             spec["onBehalfOf"] = json!(self.on_behalf_of);
         }
+        self.terms.add_to(&mut spec);
         let spec: PublishRequestSpec = serde_json::from_value(spec)
             .map_err(|error| Kind::Usage.because(format!("the request is not valid: {error}")))?;
         let content = translate::request_spec(&spec).map_err(|error| Kind::Usage.because(error.to_string()))?;

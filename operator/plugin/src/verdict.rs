@@ -13,7 +13,7 @@ use kube::runtime::{WatchStreamExt as _, watcher};
 use crate::connection::{Connection, Object};
 use crate::failure::{Failure, Kind};
 use crate::output::Progress;
-use crate::request::{approvals, state, who_can_approve, why_stalled};
+use crate::request::{approvals, held, is_undoable, state, undone, who_can_approve, why_stalled};
 use crate::suggested::{KUBECTL_CONFMAN, for_others};
 use crate::text::plain;
 
@@ -81,7 +81,7 @@ pub(crate) async fn follow<K: Object>(
                             object,
                         });
                     }
-                    ControlFlow::Continue(standing) => progress.say(standing),
+                    ControlFlow::Continue(standing) => progress.say(plain(&standing)),
                 },
                 Ok(None) => return Err(Kind::NotFound.because(format!("{name} was deleted meanwhile"))),
                 // The watch is begun anew, after a pause.
@@ -103,9 +103,10 @@ pub(crate) async fn follow<K: Object>(
 }
 
 /// Where a request stands, in a few words.
-fn standing(object: &PublishRequest) -> String {
+pub(crate) fn standing(object: &PublishRequest) -> String {
     let name = object.name_any();
     match &object.status {
+        Some(status) if let Some(held) = held(status) => format!("{name} is {held}"),
         Some(status) if status.state.is_some() => {
             format!("{name} is {}, {} approvals", state(object), approvals(status))
         }
@@ -131,7 +132,9 @@ pub(crate) fn of_review(object: &PublishRequest, reviewer: &str, decision: Decis
         return ControlFlow::Break(Err(refusal));
     }
     let mut steps = status.recorded.iter().skip(before);
-    let answer = if steps.any(|step| step.step == decision.step()) {
+    let answer = if decision == Decision::Undo {
+        undone(status).map(|undone| Ok(format!("{}: {undone}", object.name_any())))
+    } else if steps.any(|step| step.step == decision.step()) {
         of_step(object, status, decision)
     } else {
         // Somebody else may have ended it.
@@ -150,6 +153,7 @@ fn of_step(
     match (state(object), decision) {
         ("Rejected", Decision::Reject) => Some(Ok(format!("{name}: rejected"))),
         ("Withdrawn", Decision::Withdraw) => Some(Ok(format!("{name}: withdrawn"))),
+        ("Approved", _) if let Some(held) = held(status) => Some(Ok(format!("{name}: {held}"))),
         ("Approved", _) => Some(Ok(format!(
             "{name}: approved. A publisher puts it live: {} publish {name}",
             for_others(object)
@@ -168,11 +172,18 @@ pub(crate) fn of_request(object: &PublishRequest) -> Option<Result<String, Failu
     let status = object.status.as_ref()?;
     let name = object.name_any();
     match (state(object), why_stalled(status)) {
-        ("Published", _) => Some(Ok(published(object, status))),
+        ("Published", None) => Some(Ok(published(object, status) + &undo_hint(object, status))),
         (_, Some(why)) => Some(Err(Kind::Refused.because(format!("{name}: {why}")))),
         ("Superseded", None) => Some(Ok(format!("{name}: this very change was published before"))),
         (_, None) => None,
     }
+}
+
+fn undo_hint(object: &PublishRequest, status: &PublishRequestStatus) -> String {
+    let until = status.undo_until.as_ref().filter(|_| is_undoable(object));
+    until
+        .map(|until| format!("; it can be undone until {until}"))
+        .unwrap_or_default()
 }
 
 /// How a request was published.
@@ -208,6 +219,7 @@ pub(crate) enum Decision {
     Reject,
     Publish,
     Withdraw,
+    Undo,
 }
 
 impl Decision {
@@ -223,6 +235,7 @@ impl Decision {
             Self::Reject => "Rejected",
             Self::Publish => "Published",
             Self::Withdraw => "Withdrawn",
+            Self::Undo => "Undone",
         }
     }
 }

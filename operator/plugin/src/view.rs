@@ -72,7 +72,7 @@ impl View {
         &self,
         connection: &Connection,
         changes: &BTreeMap<ConfigKey, Option<ConfigValue>>,
-        reason: Option<&str>,
+        about: &About,
     ) -> Result<PublishRequest, Failure> {
         let object = self.object()?;
         // Only a hint, so a caller who may not list them goes on.
@@ -94,6 +94,6 @@ impl View {
             change
         };
         let changes: Vec<Value> = changes.iter().map(change).collect();
-        About::default().request(json!({"namespaceRef": {"name": object}, "changes": changes, "reason": reason}))
+        about.request(json!({"namespaceRef": {"name": object}, "changes": changes}))
     }
 }

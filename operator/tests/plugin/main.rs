@@ -13,3 +13,4 @@ mod reviews;
 mod screens;
 mod tutorial;
 mod ui;
+mod undo;

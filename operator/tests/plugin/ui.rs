@@ -125,7 +125,7 @@ async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
     );
 
     let changes = json!([{"key": "a:meta", "value": {"kept": null}}, {"key": "b", "text": "x"}]);
-    let request = ada.submit(json!({"changes": changes})).await;
+    let request = ada.submit(json!({"changes": changes, "undoWindow": "1h"})).await;
     let name = request["object"]["name"].as_str().expect("it has an object");
     ada.decide(&request, "approve", 403).await;
     let stale = json!({"id": request["id"], "digest": confman_operator_testing::world::DIGEST});
@@ -153,6 +153,11 @@ async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
     );
     bob.decide(deleted, "approve", 409).await;
     assert_eq!(ada.decide(&revert, "withdraw", 200).await["state"], "Withdrawn");
+
+    assert_eq!(ada.decide(&request, "undo", 200).await["undone"]["by"], "user:ada");
+    let name = request["object"]["name"].as_str().expect("it has an object");
+    let object = cluster.world.api::<PublishRequest>("admin").await.must_get(name).await;
+    assert_eq!(object.status.expect("a status").reviews[1].decision, "Undo");
 
     let loosen = r#"kubectl --context platform patch confignamespace/payments --type merge \
         --patch '{"spec": {"roles": {"editor": ["user:ada", "user:dan"]}}}' &&

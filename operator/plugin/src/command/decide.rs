@@ -183,8 +183,8 @@ pub(crate) async fn decide(
     let reviews = object.status.as_ref().map(|status| status.reviews.as_slice());
     let reviews = reviews.unwrap_or_default();
     let said = (person.name.as_str(), decision, digest);
-    // Before it is over an approval may have stopped counting, and is given once more.
-    let before = if is_final(object) && is_there(reviews, said) {
+    // Before it is over an approval may have stopped counting, and is given once more; so is an undo that was refused.
+    let before = if is_final(object) && decision != Decision::Undo && is_there(reviews, said) {
         recorded(object)
     } else {
         recorded(&write_review(connection, (&name, "/status/digest"), reviews, said, remark).await?)

@@ -6,16 +6,15 @@ use std::time::Duration;
 
 use confman_api::change_set::KeyChangeBody;
 use confman_api::ids::NamespacePath;
-use confman_api::internal::RequestState;
 use confman_api::publish_request::{OpenRequestBody, PublishRequestView};
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use tokio::time::{sleep, timeout};
 
-use super::submit::{Submit, Wait};
+use super::submit::{Submit, Until, Wait};
 use crate::connection::{Connection, Options};
 use crate::failure::{Failure, Kind};
 use crate::nodes::Nodes;
-use crate::output::tell;
+use crate::output::{Progress, tell};
 use crate::place::Place;
 use crate::text::plain;
 use crate::{credential, draft, warnings};
@@ -102,8 +101,20 @@ pub(super) fn namespace(text: &str) -> Result<NamespacePath, Failure> {
     place(text)?.as_namespace()
 }
 
+/// Refuses to wait for what only Kubernetes knows.
+pub(super) fn check_wait(wait: Wait) -> Result<(), Failure> {
+    if wait.wait == Some(Until::Delivered) {
+        return Err(Kind::Usage.because(
+            "--wait=delivered reads the rollout from Kubernetes, and this request would go to --url alone; nothing was \
+             submitted.\nUse --wait to wait until it is published",
+        ));
+    }
+    Ok(())
+}
+
 /// Submits the change of one key.
 pub(super) async fn submit(options: &Options, args: &Submit) -> Result<(), Failure> {
+    check_wait(args.wait)?;
     let (place, about) = (place(&args.change.key)?, &args.change.about);
     if let Some(name) = about.on_behalf_of.iter().find(|name| !name.contains(':')) {
         return Err(Kind::Usage.because(format!(
@@ -116,6 +127,9 @@ pub(super) async fn submit(options: &Options, args: &Submit) -> Result<(), Failu
         expected_version: about.expected_version,
         reason: about.reason.clone(),
         on_behalf_of: about.on_behalf_of.iter().cloned().collect(),
+        undo_window: about.terms.undo_window,
+        auto_undo: about.terms.auto_undo,
+        publish_at: about.terms.publish_at,
         ..OpenRequestBody::new(place.namespace.clone(), change.key, change.operation)
     };
     match value.filter(|_| args.draft) {
@@ -140,13 +154,11 @@ pub(super) async fn submitted(
     // Only a read tells who can approve. The request is open whether or not that works.
     let mut request = review::read(nodes, opened.id.as_str()).await.unwrap_or(opened);
     warnings::tell_all(&warnings::of_answer(&request.warnings));
-    let is_open =
-        |request: &PublishRequestView| matches!(request.state, RequestState::PendingReview | RequestState::Approved);
-    if wait.wait && is_open(&request) {
-        let standing = plain(&review::standing(&request));
-        tell(&standing);
+    if wait.wait.is_some() && !request.state.is_final() {
+        let mut progress = Progress::default();
         let decided = async {
-            while is_open(&request) {
+            while !request.state.is_final() {
+                progress.say(plain(&review::standing(&request)));
                 sleep(POLL).await;
                 match review::read(nodes, request.id.as_str()).await {
                     Ok(read) => request = read,
@@ -156,10 +168,9 @@ pub(super) async fn submitted(
             }
             Ok(())
         };
-        let late = |_| Kind::Unfinished.because(format!("this takes longer than was waited for: {standing}"));
-        timeout(wait.timeout.unwrap_or(Duration::MAX), decided)
-            .await
-            .map_err(late)??;
+        let decided = timeout(wait.timeout.unwrap_or(Duration::MAX), decided).await;
+        let late = |_| Kind::Unfinished.because(format!("this takes longer than was waited for: {}", progress.last()));
+        decided.map_err(late)??;
     }
     review::print_outcome(options, &request, None)
 }

@@ -48,7 +48,7 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
             tell("nothing was changed");
             return Ok(());
         }
-        let request = view.request(connection, &changes, args.how.reason.as_deref()).await?;
+        let request = view.request(connection, &changes, &args.how.about(None)).await?;
         submit(connection, request, args.how.wait).await
     };
     if let Err(failure) = submitted.await {

@@ -9,12 +9,12 @@ use serde::Serialize;
 
 use crate::connection::Connection;
 use crate::failure::Failure;
-use crate::request::{approvals, outdated, requester, state, why_stalled};
+use crate::request::{approvals, held, is_undoable, outdated, requester, state, why_stalled};
 use crate::suggested::{KUBECTL_CONFMAN, for_others};
 use crate::table::STRONG;
 use crate::text::plain;
 use crate::verdict::{changed_nothing, published};
-use crate::{candidates, chosen};
+use crate::{candidates, chosen, delivery};
 
 /// Which request.
 #[derive(Clone, Debug, clap::Args)]
@@ -49,11 +49,35 @@ fn explain(object: &PublishRequest) -> Explanation {
     let stalled = why_stalled(&status);
     let (why, next) = match (state(object), stalled) {
         ("PendingReview", _) => waiting(object, &status),
+        ("Approved", _) if let Some(held) = held(&status) => (
+            format!("{name} is {held}."),
+            format!(
+                "To cancel it, {}: {} withdraw {name}",
+                requester(object),
+                for_others(object)
+            ),
+        ),
         ("Approved", _) => (
             format!("{name} is approved and not live: its namespace leaves that to a publisher."),
             format!("A publisher or admin: {} publish {name}", for_others(object)),
         ),
-        ("Published", _) => (format!("{}.", published(object, &status)), String::new()),
+        ("Published", Some(undone)) => (
+            format!("{name} was published, and {undone}."),
+            "Change what was wrong and submit it again.".to_owned(),
+        ),
+        ("Published", None) => {
+            let until = status.undo_until.as_ref().filter(|_| is_undoable(object));
+            let undo = |until| {
+                format!(
+                    "Until {until}, its requester or a publisher: {} undo {name}",
+                    for_others(object)
+                )
+            };
+            (
+                format!("{}.", published(object, &status)),
+                until.map(undo).unwrap_or_default(),
+            )
+        }
         ("Superseded", None) => (
             format!("{name} asks for what was published before under this name."),
             "To ask for it again, submit it again.".to_owned(),
@@ -127,7 +151,8 @@ fn facts(status: &PublishRequestStatus) -> Vec<String> {
             refused.reviewer, refused.message
         )
     });
-    recorded.chain(refused).collect()
+    let delivery = delivery::condition(status).map(|delivered| format!("{}: {}", delivered.reason, delivered.message));
+    recorded.chain(refused).chain(delivery).collect()
 }
 
 fn render(explanation: &Explanation) -> String {

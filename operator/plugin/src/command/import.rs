@@ -53,7 +53,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     if args.prune && imported.entries.is_empty() {
         return Err(Kind::Usage.because("there are no keys to import, so --prune would delete all keys"));
     }
-    let reason = args.how.reason.as_deref();
+    let about = args.how.about(None);
     if !direct::is_chosen(options, Target::Namespace(&args.name)).await {
         let connection = Connection::open(options)?;
         let view = View::read(&connection, &args.name).await?;
@@ -72,11 +72,12 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         }
         return submit(
             &connection,
-            view.request(&connection, &changes, reason).await?,
+            view.request(&connection, &changes, &about).await?,
             args.how.wait,
         )
         .await;
     }
+    direct::check_wait(args.how.wait)?;
     let nodes = Nodes::direct(options)?;
     let view = View::of_nodes(&nodes, direct::namespace(&args.name)?).await;
     let view = view.map_err(|mut failure| {
@@ -95,7 +96,10 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     });
     let body = ChangeSetBody {
         changes: Some(changes.collect()),
-        reason: reason.map(str::to_owned),
+        reason: about.reason,
+        undo_window: about.terms.undo_window,
+        auto_undo: about.terms.auto_undo,
+        publish_at: about.terms.publish_at,
         ..ChangeSetBody::new(view.path.clone())
     };
     let opened = nodes.client.open_change_set(&body).await;

@@ -60,11 +60,10 @@ pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), F
         tell(&format!("nothing to promote to {}", to.path));
         return Ok(());
     }
-    let default = format!("promote from {}", from.path);
-    let reason = args.how.reason.as_deref().unwrap_or(&default);
+    let about = args.how.about(Some(&format!("promote from {}", from.path)));
     submit(
         connection,
-        to.request(connection, &changes, Some(reason)).await?,
+        to.request(connection, &changes, &about).await?,
         args.how.wait,
     )
     .await

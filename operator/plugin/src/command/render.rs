@@ -13,6 +13,7 @@ use crate::failure::{Failure, Kind};
 use crate::files::Files;
 use crate::output::{Format, write_raw, yaml_file};
 use crate::place::Place;
+use crate::terms;
 use crate::value::{Change, is_kept_by_kubernetes};
 
 const SOURCES: [&str; 2] = ["from_file", "from_configmap"];
@@ -54,7 +55,8 @@ fn print(options: &Options, manifest: &impl Serialize) -> Result<(), Failure> {
 async fn config_set(options: &Options, args: &Render) -> Result<ConfigSet, Failure> {
     let object = config_namespace(options, &args.change.key).await?;
     let about = &args.change.about;
-    let spec = json!({"namespaceRef": {"name": object}, "reason": about.reason, "onBehalfOf": about.on_behalf_of});
+    let mut spec = json!({"namespaceRef": {"name": object}, "reason": about.reason, "onBehalfOf": about.on_behalf_of});
+    about.terms.add_to(&mut spec);
     let invalid = |error: &dyn std::fmt::Display| Kind::Usage.because(format!("the ConfigSet is not valid: {error}"));
     let mut spec: ConfigSetSpec = serde_json::from_value(spec).map_err(|error| invalid(&error))?;
     for (key, entry) in args.files.import(options).await?.entries {
@@ -68,8 +70,8 @@ async fn config_set(options: &Options, args: &Render) -> Result<ConfigSet, Failu
             spec.json_values.insert(key, format!("{json:#}"));
         }
     }
-    config_set::desired(&spec).map_err(|error| invalid(&error))?;
     let mut set = ConfigSet::new(args.name.as_ref().unwrap_or(&object), spec);
+    config_set::written(None, &set, "", terms::now()).map_err(|error| invalid(&error))?;
     set.metadata.namespace.clone_from(&options.namespace);
     Ok(set)
 }

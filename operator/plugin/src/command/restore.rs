@@ -12,7 +12,6 @@ use crate::connection::Connection;
 use crate::failure::{Failure, Kind};
 use crate::nodes::Nodes;
 use crate::place::Place;
-use crate::value::About;
 
 /// Which request.
 #[derive(Clone, Debug, clap::Args)]
@@ -79,9 +78,8 @@ async fn plan_and_submit(
     let nodes = Nodes::of(connection, Some(&namespace.spec.cluster_ref)).await?;
     let plan = nodes.client.plan_change_set(&body).await;
     let plan = plan.map_err(|error| nodes.failure(what, &error))?;
-    let reason = how.reason.as_deref().unwrap_or(what);
-    let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": changes(&plan), "reason": reason});
-    submit(connection, About::default().request(spec)?, how.wait).await
+    let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": changes(&plan)});
+    submit(connection, how.about(Some(what)).request(spec)?, how.wait).await
 }
 
 /// The rollbacks and deletions of `plan`, each only valid while the key is as it was planned.

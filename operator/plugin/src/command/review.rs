@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::governance::{self, Address, Change, Governed, Standing, nothing_waits, waiting};
 use crate::output::{Format, write};
 use crate::person::Person;
-use crate::request::{check, is_final, requester, state, table};
+use crate::request::{check, held, is_final, requester, state, table};
 use crate::suggested::KUBECTL_CONFMAN;
 
 /// Which requests.
@@ -92,7 +92,7 @@ pub(crate) fn waits_for(request: &PublishRequest, person: &Person) -> bool {
     match state(request) {
         "PendingReview" => is_eligible && !has_a_hand && !has_reviewed,
         // Nobody approves their own change, and every publisher may put an approved one live.
-        "Approved" => is_eligible || has_a_hand,
+        "Approved" => held(status).is_none() && (is_eligible || has_a_hand),
         _ => false,
     }
 }

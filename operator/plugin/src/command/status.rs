@@ -127,7 +127,7 @@ fn summary(cluster: &ConfmanCluster) -> String {
     table.to_string()
 }
 
-/// `True` or what stands in its place, and why, or what waits for another admin.
+/// `True` or what stands in its place, and why, or a freeze and what waits for another admin.
 fn ready(conditions: &[Condition]) -> [Cell; 2] {
     let found = conditions.iter().find(|condition| condition.type_ == "Ready");
     let is_pending = |condition: &&Condition| condition.type_ == "GovernancePending" && condition.status == "True";
@@ -137,7 +137,12 @@ fn ready(conditions: &[Condition]) -> [Cell; 2] {
         .map(|condition| condition.message.as_str());
     match found {
         Some(condition) if condition.status == "True" => {
-            [Cell::styled("True", GOOD), pending.unwrap_or_default().into()]
+            let frozen = conditions
+                .iter()
+                .find(|it| it.type_ == "Frozen")
+                .map(|it| it.message.as_str());
+            let notes: Vec<_> = frozen.into_iter().chain(pending).collect();
+            [Cell::styled("True", GOOD), notes.join("; ").into()]
         }
         Some(condition) => [
             Cell::styled(&condition.status, BAD),

@@ -8,13 +8,13 @@ use kube::api::PostParams;
 
 use super::withdraw::delete;
 use crate::connection::Connection;
-use crate::draft;
 use crate::failure::{Failure, Kind, kubernetes};
 use crate::output::tell;
 use crate::request::{approvals, is_final, is_refused, is_repeated, who_can_approve};
-use crate::value::Change;
+use crate::terms::TermOptions;
+use crate::value::{About, Change};
 use crate::verdict::{self, Told, parse_duration};
-use crate::warnings;
+use crate::{delivery, draft, warnings};
 
 /// The cluster takes a request within a moment, or says why not.
 const ACCEPTED_WITHIN: Duration = Duration::from_secs(30);
@@ -39,20 +39,41 @@ pub(crate) struct Submit {
 pub(crate) struct How {
     /// Reason for the change, shown to reviewers and recorded in the audit log.
     #[arg(short, long)]
-    pub(crate) reason: Option<String>,
+    reason: Option<String>,
+    #[command(flatten)]
+    terms: TermOptions,
     #[command(flatten)]
     pub(crate) wait: Wait,
+}
+
+impl How {
+    /// What the request says besides its changes.
+    pub(super) fn about(&self, default_reason: Option<&str>) -> About {
+        About {
+            reason: self.reason.as_deref().or(default_reason).map(str::to_owned),
+            terms: self.terms,
+            ..About::default()
+        }
+    }
 }
 
 /// Whether to wait for the others.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct Wait {
-    /// Wait until the request is published. Fails if it is rejected.
-    #[arg(short, long)]
-    pub(super) wait: bool,
+    /// Wait until the request is published, or with --wait=delivered until the workloads of its rollout run it. Fails
+    /// if it is rejected or undone, or the rollout fails.
+    #[arg(short, long, value_name = "UNTIL", num_args = 0..=1, require_equals = true, default_missing_value = "published")]
+    pub(super) wait: Option<Until>,
     /// Maximum time to wait, such as 30m. Default: no limit.
     #[arg(long, requires = "wait", value_parser = parse_duration)]
     pub(super) timeout: Option<Duration>,
+}
+
+/// What to wait for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum Until {
+    Published,
+    Delivered,
 }
 
 /// Submits it.
@@ -65,16 +86,33 @@ pub(crate) async fn run(connection: &Connection, args: &Submit) -> Result<(), Fa
     submit(connection, request, args.wait).await
 }
 
-/// Makes the object, waits until the cluster has taken it, and with `wait` until it is decided.
+/// Makes the object, waits until the cluster has taken it, and with `wait` until it is decided or delivered.
 pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wait: Wait) -> Result<(), Failure> {
+    if wait.wait == Some(Until::Delivered) {
+        delivery::check_rollout(connection, &request).await?;
+    }
     let accepted = Box::pin(open(connection, request)).await?;
     let name = accepted.object.name_any();
     warnings::tell_all(&warnings::of_object(&accepted.object));
-    let told = if wait.wait && !is_final(&accepted.object) {
+    let is_open = !is_final(&accepted.object);
+    if wait.wait.is_some() && is_open {
         tell(&accepted.sentence);
-        verdict::wait(connection, &name, wait.timeout, verdict::of_request).await?
-    } else {
-        accepted
+    }
+    let told = match wait.wait {
+        Some(Until::Delivered) => {
+            verdict::follow(
+                connection,
+                &name,
+                &format!("explain {name}"),
+                wait.timeout,
+                delivery::look,
+            )
+            .await?
+        }
+        Some(Until::Published) if is_open => {
+            verdict::wait(connection, &name, wait.timeout, verdict::of_request).await?
+        }
+        Some(Until::Published) | None => accepted,
     };
     connection.print(&told.object, || told.sentence.clone() + "\n")
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::result_large_err, reason = "a problem ends its request")]
 
 mod backend;
+mod delivery;
 mod guard;
 mod kubernetes;
 mod reply;
@@ -146,6 +147,9 @@ impl Server {
         }
         match kubernetes::write(&self.backend, &request).await? {
             Some(reply) => Ok(reply),
+            None if delivery::is_for(&request) => {
+                delivery::add(&self.backend, self.backend.relay(&request).await?).await
+            }
             None => self.backend.relay(&request).await,
         }
     }

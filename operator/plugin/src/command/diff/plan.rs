@@ -104,12 +104,16 @@ async fn requested(
     if planned.name.is_empty() {
         return Ok(Err("metadata.name is missing".to_owned()));
     }
+    let now = crate::terms::now();
     let translated = |spec: &PublishRequestSpec| translate::request_spec(spec).map_err(|error| error.to_string());
     if planned.kind == "PublishRequest" {
         let stored = stored::<PublishRequest>(connection, &planned.name).await?;
         let spec = typed::<PublishRequest>(object).and_then(|request| translated(&request.spec));
         return Ok(spec.and_then(|spec| match stored {
-            None => Ok(Some(spec)),
+            None => match translate::terms::check_schedule(spec.terms, now) {
+                Ok(()) => Ok(Some(spec)),
+                Err(error) => Err(error.to_string()),
+            },
             Some(stored) if translated(&stored.spec).as_ref() == Ok(&spec) => Ok(None),
             Some(_) => {
                 Err("spec is immutable; give the request a new name, or keep the value in a ConfigSet".to_owned())
@@ -118,7 +122,7 @@ async fn requested(
     }
     let stored = stored::<ConfigSet>(connection, &planned.name).await?;
     Ok(typed::<ConfigSet>(object).and_then(|set| {
-        let written = config_set::written(stored.as_ref(), &set, "").map_err(|error| error.to_string())?;
+        let written = config_set::written(stored.as_ref(), &set, "", now).map_err(|error| error.to_string())?;
         let spec = match written {
             Written::Edit(spec) => {
                 let keys = stored.as_ref().map(|stored| config_set::overwritten(stored, &set.spec));
@@ -128,13 +132,19 @@ async fn requested(
                 planned
                     .notes
                     .extend(keys.map(|keys| format!("It overwrites changes from elsewhere: {keys}")));
+                let expired = stored
+                    .as_ref()
+                    .and_then(|stored| config_set::expired_schedule(stored, &set.spec, now));
+                planned.notes.extend(
+                    expired.map(|at| format!("It is published on approval: spec.publishAt, {at}, has passed.")),
+                );
                 Some(*spec)
             }
             Written::Empty => None,
             Written::Unchanged => {
                 let note = "The cluster has these values in its spec already, so applying it creates no request.";
                 planned.notes.push(note.to_owned());
-                Some(config_set::pending(stored.as_ref(), &set.spec)).filter(|spec| !spec.changes.is_empty())
+                Some(config_set::pending(stored.as_ref(), &set.spec, now)).filter(|spec| !spec.changes.is_empty())
             }
         };
         spec.as_ref().map(translated).transpose()
@@ -207,6 +217,9 @@ async fn ask(
     }
     let body = ChangeSetBody {
         changes: Some(changes.into_iter().map(change_body).collect()),
+        undo_window: spec.terms.undo_window,
+        auto_undo: spec.terms.auto_undo,
+        publish_at: spec.terms.publish_at,
         ..ChangeSetBody::new(path)
     };
     nodes.client.plan_change_set(&body).await.map(Some)
@@ -231,6 +244,8 @@ fn describe(request: PublishRequestView, spec: &RequestSpec, planned: &mut Plann
         planned.notes.clear();
         return;
     }
+    let terms = translate::terms::describe(translate::terms::of_view(&request));
+    planned.notes.extend(terms.map(|terms| format!("Terms: {terms}.")));
     let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
     let heading = request.key.map(|key| format!(" /{key}\n")).unwrap_or_default();
     planned.diff = heading + &diff.map(changes::all).unwrap_or_default();

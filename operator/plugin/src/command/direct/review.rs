@@ -6,7 +6,7 @@ use confman_api::client::RequestFilter;
 use confman_api::ids::RequestId;
 use confman_api::internal::RequestState;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
-use confman_translate::changes;
+use confman_translate::{changes, terms};
 use serde_json::json;
 
 use crate::command::decide::{Remark, is_confirmed, is_read, unread};
@@ -61,7 +61,7 @@ pub(in crate::command) async fn show(options: &Options, name: Option<&str>, anyo
     let nodes = Nodes::direct(options)?;
     if let Some(name) = name {
         let request = read(&nodes, name).await?;
-        return options.output.print(&request, || describe(&request));
+        return options.output.print(&request, || describe(&request, None));
     }
     let filter = RequestFilter {
         waiting_for_me: !anyone,
@@ -111,8 +111,8 @@ fn joined(items: impl IntoIterator<Item = impl ToString>) -> String {
     items.join(", ")
 }
 
-/// Everything that a reviewer should read, the change last.
-fn describe(request: &PublishRequestView) -> String {
+/// Everything that a reviewer should read, the change last: for an undo, what is restored.
+fn describe(request: &PublishRequestView, decision: Option<Decision>) -> String {
     let subject = match (&request.key, request.changes.len()) {
         (Some(key), _) => request.namespace.join(key),
         (None, 0) => request.namespace.to_string(),
@@ -124,24 +124,27 @@ fn describe(request: &PublishRequestView) -> String {
         .map(|it| format!("{it:?}"))
         .collect();
     let review = request.review.as_ref();
-    let is_open = matches!(request.state, RequestState::PendingReview | RequestState::Approved);
     let last_version = review.and_then(|review| review.last_version);
     let moved = request
         .key
         .iter()
-        .filter(|_| is_open && last_version.is_some_and(|last| last != request.base_version));
+        .filter(|_| !request.state.is_final() && last_version.is_some_and(|last| last != request.base_version));
     let outdated = review.iter().flat_map(|review| &review.outdated_keys).chain(moved);
     let others = request.contributors.iter().filter(|who| **who != request.requested_by);
+    let undo = undone(request).or_else(|| Some(format!("until {}", request.undo_until?)));
     let head = labelled([
         ("Request", request.id.to_string()),
         ("Key", subject),
         ("Operation", joined(operations)),
         ("Type", joined(request.value_type)),
         ("State", request.state.to_string()),
+        ("Waiting", held(request).unwrap_or_default().to_owned()),
+        ("Undo", undo.unwrap_or_default()),
         ("Outdated", joined(outdated)),
         ("Requested by", request.requested_by.to_string()),
         ("Contributors", joined(others)),
         ("Reason", request.reason.clone().unwrap_or_default()),
+        ("Terms", terms::describe(terms::of_view(request)).unwrap_or_default()),
         ("Approvals", approvals(request, "")),
         (
             "Also changes",
@@ -150,11 +153,25 @@ fn describe(request: &PublishRequestView) -> String {
         ("Digest", request.digest.to_string()),
     ]);
     let diff = review.and_then(|review| review.diff.as_ref());
-    let diff = diff_lines(&diff.map(changes::all).unwrap_or_default());
+    let mut diff = diff.map(changes::all).unwrap_or_default();
+    if decision == Some(Decision::Undo) {
+        diff = changes::inverse(&diff);
+    }
+    let diff = diff_lines(&diff);
     format!(
         "{head}\n{diff}{}",
         warnings::text(&warnings::of_answer(&request.warnings))
     )
+}
+
+/// Why its `publishAt` or a freeze holds a request back.
+fn held(request: &PublishRequestView) -> Option<&str> {
+    Some(&request.review.as_ref()?.waiting.as_ref()?.message)
+}
+
+fn undone(request: &PublishRequestView) -> Option<String> {
+    let undone = request.undone.as_ref()?;
+    Some(terms::undone(&undone.by, &undone.at, undone.comment.as_deref()))
 }
 
 /// `0 of 1; user:bob can approve`, with `unit` after the count.
@@ -176,32 +193,42 @@ fn approvals(request: &PublishRequestView, unit: &str) -> String {
 /// Where a request stands, in one line.
 pub(super) fn standing(request: &PublishRequestView) -> String {
     let id = &request.id;
+    let undo = request
+        .undo_until
+        .map(|until| format!("; it can be undone until {until}"));
+    let undo = undo.unwrap_or_default();
     match (request.state, request.published_version) {
         (RequestState::PendingReview, _) => format!("{id}: {}", approvals(request, " approvals")),
+        (RequestState::Approved, _) if let Some(held) = held(request) => format!("{id}: approved; {held}"),
         (RequestState::Approved, _) => {
             format!("{id}: approved. A publisher puts it live: {KUBECTL_CONFMAN} publish {id}")
         }
+        (RequestState::Published, _) if let Some(undone) = undone(request) => format!("{id}: {undone}"),
         (RequestState::Published, Some(version)) if request.key.is_some() => {
-            format!("{id}: published as version {version}")
+            format!("{id}: published as version {version}{undo}")
         }
-        (RequestState::Published, _) => format!("{id}: published"),
+        (RequestState::Published, _) => format!("{id}: published{undo}"),
         (RequestState::Rejected, _) => format!("{id}: rejected"),
         (RequestState::Withdrawn, _) => format!("{id}: withdrawn"),
-        (RequestState::Superseded, _) => format!("{id}: superseded; a key changed meanwhile, so nothing was published"),
+        (RequestState::Superseded, _) => {
+            let cause = request.steps.last().and_then(|step| step.comment.as_deref());
+            format!(
+                "{id}: superseded; {}, so nothing was published",
+                cause.unwrap_or("a key changed meanwhile")
+            )
+        }
     }
 }
 
-/// Prints where a request stands. It fails if the request has ended unpublished, unless that was the caller's `decision`.
+/// Prints where a request stands. It fails if the request has ended unpublished or undone, unless that was the caller's `decision`.
 pub(super) fn print_outcome(
     options: &Options,
     request: &PublishRequestView,
     decision: Option<Decision>,
 ) -> Result<(), Failure> {
-    let has_failed = matches!(
-        request.state,
-        RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded
-    );
-    if has_failed && !matches!(decision, Some(Decision::Reject | Decision::Withdraw)) {
+    let is_live = request.state == RequestState::Published && request.undone.is_none();
+    let has_failed = request.state.is_final() && !is_live;
+    if has_failed && !matches!(decision, Some(Decision::Reject | Decision::Withdraw | Decision::Undo)) {
         return Err(Kind::Refused.because(standing(request)));
     }
     options.output.print(request, || plain(&standing(request)) + "\n")
@@ -212,18 +239,28 @@ pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -
     let (nodes, decision) = (Nodes::direct(options)?, given.decision);
     let name = match given.name {
         Some(name) => name.to_owned(),
+        None if decision == Decision::Undo => {
+            return Err(Kind::Usage.because("without Kubernetes, name the request to undo, such as pr-12"));
+        }
         None => only_one(&nodes, decision).await?,
     };
     let request = read(&nodes, &name).await?;
     let digest = request.digest.to_string();
     is_read(given.digest, &name, &digest)?;
-    if !matches!(request.state, RequestState::PendingReview | RequestState::Approved) {
+    if decision == Decision::Undo {
+        // Says why before it asks; without a window the nodes do, afterwards.
+        let refusals = request.review.as_ref().and_then(|review| review.refusals.as_ref());
+        if let Some(refusal) = refusals.and_then(|refusals| refusals.undo.as_ref()) {
+            return Err(Kind::Refused.because(format!("cannot undo {name}: {}", refusal.message)));
+        }
+    } else if request.state.is_final() {
         return Err(Kind::Refused.because(format!("{name} is {}: nothing can be decided any more", request.state)));
     }
     if given.asks {
-        write(&describe(&request))?;
+        write(&describe(&request, Some(decision)))?;
         let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
-        if diff.is_none_or(|diff| diff.truncated) && given.digest.is_none() && decision != Decision::Reject {
+        let publishes = matches!(decision, Decision::Approve | Decision::Publish);
+        if diff.is_none_or(|diff| diff.truncated) && given.digest.is_none() && publishes {
             let how = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
             return Err(unread(decision, &name, &digest, &how));
         }
@@ -239,13 +276,15 @@ pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -
         Decision::Publish => client.publish(id, request.digest, comment).await,
         Decision::Reject => client.reject(id, Some(request.digest), comment).await,
         Decision::Withdraw => client.withdraw(id, Some(request.digest), comment).await,
+        Decision::Undo => client.undo(id, request.digest, comment).await,
     };
     let what = format!("{} {name}", decision.name().to_lowercase());
-    print_outcome(
-        options,
-        &decided.map_err(|error| nodes.failure(&what, &error))?,
-        Some(decision),
-    )
+    let mut decided = decided.map_err(|error| nodes.failure(&what, &error))?;
+    if decided.state == RequestState::Approved {
+        // Only a read tells what it waits for.
+        decided = read(&nodes, &name).await.unwrap_or(decided);
+    }
+    print_outcome(options, &decided, Some(decision))
 }
 
 /// The only request that `decision` can be about.

@@ -17,12 +17,13 @@ use serde_json::{Value, json};
 use super::backend::Backend;
 use super::reply::{self, Reply, of_failure};
 use crate::command::decide::{self, Consent};
-use crate::command::{restore, submit};
+use crate::command::{restore, submit, undo};
 use crate::governance::Governed;
+use crate::terms::TermOptions;
 use crate::value::About;
 use crate::verdict::Decision;
 
-const REQUESTS: &str = "/api/v1/publish-requests";
+pub(super) const REQUESTS: &str = "/api/v1/publish-requests";
 const ROLLBACK: &str = "/api/v1/rollback";
 
 /// Submits or decides through Kubernetes; none if `request` is one for the nodes.
@@ -69,6 +70,7 @@ fn decision_in(path: &str) -> Option<(RequestId, Decision)> {
         Decision::Reject,
         Decision::Publish,
         Decision::Withdraw,
+        Decision::Undo,
     ];
     let decision = all
         .into_iter()
@@ -105,7 +107,15 @@ async fn open(backend: &Backend, body: &ChangeSetBody) -> Result<Option<PublishR
     };
     let spec = json!({"namespaceRef": {"name": claim.name}, "changes": changes, "reason": body.reason,
         "onBehalfOf": body.on_behalf_of});
-    let request = About::default().request(spec).map_err(of_failure)?;
+    let about = About {
+        terms: TermOptions {
+            undo_window: body.undo_window,
+            auto_undo: body.auto_undo,
+            publish_at: body.publish_at,
+        },
+        ..About::default()
+    };
+    let request = about.request(spec).map_err(of_failure)?;
     let opened = submit::open(&backend.kubernetes(&claim.kubernetes_namespace), request).await;
     let id = target::request_id(&opened.map_err(of_failure)?.object.uid().unwrap_or_default())?;
     read(backend, &id).await.map(Some)
@@ -146,7 +156,12 @@ async fn decide(
         return Err(Problem::new(ProblemType::DigestMismatch, detail).field("digest"));
     }
     let consent = Consent::given(address, request.digest.to_string(), body.comment);
-    let decided = Box::pin(decide::run(&backend.kubernetes(&namespace), &consent, decision)).await;
+    let connection = backend.kubernetes(&namespace);
+    let decided = if decision == Decision::Undo {
+        Box::pin(undo::run(&connection, &consent)).await
+    } else {
+        Box::pin(decide::run(&connection, &consent, decision)).await
+    };
     let after = read(backend, id).await?;
     match decided {
         Ok(()) => Ok(Some(after)),

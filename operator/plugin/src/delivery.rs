@@ -1,0 +1,121 @@
+//! `--wait=delivered`: follows a published request until the workloads of its namespace run it.
+
+use std::ops::ControlFlow;
+
+use confman_crds::{DELIVERED, Delivery, DeliveryState, PublishRequest, PublishRequestStatus};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use kube::ResourceExt as _;
+
+use crate::connection::Connection;
+use crate::failure::{Failure, Kind};
+use crate::request::is_repeated;
+use crate::verdict::{self, Look, changed_nothing};
+
+/// Refuses a request whose delivery nobody would report.
+pub(crate) async fn check_rollout(connection: &Connection, request: &PublishRequest) -> Result<(), Failure> {
+    let name = &request.spec.namespace_ref.name;
+    let projections = connection.config_namespace(name).await?.spec.projections;
+    if projections.iter().any(|projection| projection.rollout.is_some()) {
+        return Ok(());
+    }
+    Err(Kind::Usage.because(format!(
+        "--wait=delivered: ConfigNamespace {name} has no spec.projections[].rollout, so no workload reports a delivery; nothing \
+         was submitted.\nUse --wait to wait until it is published"
+    )))
+}
+
+/// Its `Delivered` condition.
+pub(crate) fn condition(status: &PublishRequestStatus) -> Option<&Condition> {
+    status.conditions.iter().find(|condition| condition.type_ == DELIVERED)
+}
+
+/// Whether the workloads run the request, and otherwise how far it is.
+pub(crate) fn look(object: &PublishRequest) -> Look {
+    let (published, status) = match (verdict::of_request(object), &object.status) {
+        (Some(Ok(published)), Some(status)) if !changed_nothing(status) && !is_repeated(object) => (published, status),
+        (Some(ended), _) => return ControlFlow::Break(ended),
+        (None, _) => return ControlFlow::Continue(verdict::standing(object)),
+    };
+    let Some(delivered) = condition(status) else {
+        return ControlFlow::Continue(format!("{} is published; waiting for its rollout", object.name_any()));
+    };
+    let (name, reason, message) = (object.name_any(), delivered.reason.as_str(), &delivered.message);
+    match reason {
+        _ if delivered.status == "True" => ControlFlow::Break(Ok(format!("{published}\n{name}: {message}"))),
+        "RolloutFailed" | "RolloutBlocked" | "Undone" => {
+            ControlFlow::Break(Err(Kind::Refused.because(format!("{published}\n{reason}: {message}"))))
+        }
+        _ if status.delivery.is_empty() => ControlFlow::Continue(format!("{reason}: {message}")),
+        _ => ControlFlow::Continue(status.delivery.iter().map(workload).collect::<Vec<_>>().join("; ")),
+    }
+}
+
+/// `canary: web 1/2 RollingOut`.
+fn workload(delivery: &Delivery) -> String {
+    let Delivery {
+        stage,
+        name,
+        state,
+        updated,
+        desired,
+        message,
+        kind: _,
+    } = delivery;
+    let count = if *state == DeliveryState::Waiting {
+        String::new()
+    } else {
+        format!(" {updated}/{desired}")
+    };
+    let why = message.as_ref().map(|message| format!(" ({message})"));
+    format!("{stage}: {name}{count} {state:?}{}", why.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::request::example;
+
+    fn published(conditions: &[(&str, &str, &str)]) -> Look {
+        let condition = |(type_, status, reason): &(&str, &str, &str)| {
+            json!({"type": type_, "status": status, "reason": reason, "message": "details",
+                "lastTransitionTime": "2026-01-02T03:04:05Z"})
+        };
+        let conditions: Value = conditions.iter().map(condition).collect();
+        let delivery = json!([
+            {"stage": "canary", "kind": "Deployment", "name": "web-canary", "state": "RollingOut", "updated": 1, "desired": 2,
+                "message": "pod web-1 is Pending"},
+            {"stage": "rest", "kind": "Deployment", "name": "web", "state": "Waiting", "updated": 0, "desired": 9}]);
+        let status =
+            json!({"state": "Published", "publishedVersion": 2, "conditions": conditions, "delivery": delivery});
+        look(&example(&status).0)
+    }
+
+    #[test]
+    fn it_waits_for_every_workload_and_fails_with_the_rollout() {
+        let progress = "canary: web-canary 1/2 RollingOut (pod web-1 is Pending); rest: web Waiting";
+        assert_eq!(
+            published(&[(DELIVERED, "False", "RollingOut")]),
+            ControlFlow::Continue(progress.to_owned())
+        );
+        assert!(published(&[]).is_continue(), "the rollout has not been reported yet");
+        for done in [(DELIVERED, "True", "Delivered"), ("Ready", "True", "AlreadyPublished")] {
+            assert!(matches!(published(&[done]), ControlFlow::Break(Ok(_))), "{done:?}");
+        }
+        for failed in [
+            (DELIVERED, "False", "RolloutFailed"),
+            (DELIVERED, "False", "RolloutBlocked"),
+            ("Stalled", "True", "Undone"),
+        ] {
+            let is_told = |failure: Failure| failure.kind == Kind::Refused && failure.message.ends_with("details");
+            assert!(
+                published(&[failed])
+                    .break_value()
+                    .and_then(Result::err)
+                    .is_some_and(is_told),
+                "{failed:?}"
+            );
+        }
+    }
+}

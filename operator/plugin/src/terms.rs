@@ -1,0 +1,40 @@
+//! The options for a request's undo window and schedule.
+
+use confman_api::ids::{Period, Timestamp};
+use serde_json::{Value, json};
+
+/// What reviewers approve besides the values.
+#[derive(Clone, Copy, Debug, Default, clap::Args)]
+pub(crate) struct TermOptions {
+    /// How long after publishing you or any publisher can undo the change alone, such as 1h; 0s for no undo. Default:
+    /// the namespace's.
+    #[arg(long, value_name = "DURATION", value_parser = Period::parse)]
+    pub(crate) undo_window: Option<Period>,
+    /// Undo the change automatically if its rollout fails within the undo window.
+    #[arg(long)]
+    pub(crate) auto_undo: bool,
+    /// Publish no earlier than this time, such as 2027-03-01T06:00:00Z. Default: once approved.
+    #[arg(long, value_name = "TIME", value_parser = future_time)]
+    pub(crate) publish_at: Option<Timestamp>,
+}
+
+impl TermOptions {
+    /// Sets the fields of a `PublishRequest` or `ConfigSet` spec.
+    pub(crate) fn add_to(self, spec: &mut Value) {
+        spec["undoWindow"] = json!(self.undo_window);
+        spec["autoUndo"] = json!(self.auto_undo);
+        spec["publishAt"] = json!(self.publish_at);
+    }
+}
+
+/// The time on this machine.
+pub(crate) fn now() -> Timestamp {
+    Timestamp::from_millis(jiff::Timestamp::now().as_millisecond())
+}
+
+fn future_time(text: &str) -> Result<Timestamp, String> {
+    match Timestamp::parse(text).map_err(|error| error.to_string())? {
+        time if time <= now() => Err("it is in the past; give a later time".to_owned()),
+        time => Ok(time),
+    }
+}

@@ -1,0 +1,166 @@
+//! Undo windows, schedules and freezes, from the command line through admission and the operator to a node.
+
+use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest};
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::eventually;
+use confman_operator_testing::world::assert_refused;
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, KEY};
+use crate::people::Terminal;
+use crate::reviews::assert_shows;
+
+/// Changes the spec of `payments`, and waits until that is in force.
+async fn tighten(cluster: &Cluster, spec: Value) {
+    let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
+    let changed = namespaces.merge("payments", &json!({"spec": spec})).await;
+    let generation = changed.expect("platform governs").metadata.generation;
+    let is_declared = |it: &Condition| it.reason == "Declared" && it.observed_generation == generation;
+    namespaces.wait_message("payments", "it is in force", is_declared).await;
+}
+
+/// Runs `submit` as Ada, and gives the name of the request.
+fn submit(terminal: &Terminal, arguments: &str) -> String {
+    let said = terminal.shows(&format!("kubectl confman submit {arguments}"));
+    assert_shows(&said, 0, &["0 of 1 approvals"]);
+    said.0.split(':').next().expect("a name").to_owned()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_person_undoes_what_was_approved_with_an_undo_window() {
+    let cluster = Cluster::serving().await;
+    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let run = |line: &str| terminal.shows(line);
+    let answer = |command: &str| terminal.confirms(&format!("kubectl confman {command}"));
+    let requests = cluster.world.api::<PublishRequest>("admin").await;
+    tighten(
+        &cluster,
+        json!({"workflow": {"defaultUndoWindow": "1h", "maxUndoWindow": "2h"}}),
+    )
+    .await;
+    let too_long = run("kubectl confman submit payments/limit 1 --undo-window 3h");
+    assert_shows(
+        &too_long,
+        3,
+        &["spec.undoWindow: 3h is longer than workflow.maxUndoWindow"],
+    );
+    let undelivered = run("kubectl confman submit payments/limit 1 --wait=delivered");
+    assert_shows(&undelivered, 2, &["has no spec.projections[].rollout"]);
+
+    // The approver undoes it. The first request is void by then, and the nodes say so.
+    let first = submit(&terminal, "payments/limit 1");
+    assert_shows(
+        &answer("approve --context bob"),
+        0,
+        &["undo window 1h", "can be undone until"],
+    );
+    let second = submit(&terminal, "payments/limit 2 --undo-window 90m --auto-undo");
+    assert_shows(
+        &answer("approve --context bob"),
+        0,
+        &["undo window 1h30m, automatic undo"],
+    );
+    assert_shows(&answer(&format!("undo {first}")), 3, &["limit has changed since"]);
+    let undone = answer(&format!("undo {second} --context bob -m 'too high'"));
+    assert_shows(&undone, 0, &["-2\r\n+1", "undone by user:bob", "too high"]);
+    assert_eq!(run("kubectl confman get payments/limit").0, "1\n");
+    assert_shows(&answer(&format!("undo {second}")), 3, &["undone already"]);
+    eventually("there is an Event", async || {
+        let (events, _) = run("kubectl --context admin get events --field-selector reason=Undone");
+        events
+            .contains("undone by user:bob: too high")
+            .then_some(())
+            .ok_or(events)
+    })
+    .await;
+
+    // The status follows an undo that bypasses Kubernetes.
+    let third = submit(&terminal, "payments/limit 3");
+    assert_shows(&answer("approve --context bob"), 0, &[]);
+    let id = requests.must_get(&third).await.metadata.uid.expect("a UID");
+    let direct = answer(&format!("undo {id} --no-kubernetes --api-key {KEY}"));
+    assert_shows(&direct, 0, &["-3\r\n+1", "undone by key:ops"]);
+    assert!(requests.wait_reason(&third, "Undone").await.contains("key:ops"));
+
+    // The editor of a ConfigSet undoes its request, which leaves it drifted.
+    let sets = cluster.world.api::<ConfigSet>("ada").await;
+    let spec = json!({"namespaceRef": {"name": "payments"}, "values": {"limit": 4, "new": 1}});
+    sets.must_create(json!({"metadata": {"name": "app"}, "spec": spec}))
+        .await;
+    sets.wait_reason("app", "WaitingForReviews").await;
+    let shorter = sets.merge("app", &json!({"spec": {"undoWindow": "5m"}})).await;
+    shorter.expect("ada edits");
+    sets.wait_message("app", "the request is replaced", |it| {
+        it.message.contains("undo window 5m")
+    })
+    .await;
+    let name = sets.must_get("app").await.status.and_then(|status| status.request);
+    let name = name.expect("a request");
+    assert_shows(
+        &answer(&format!("approve {name} --context bob")),
+        0,
+        &["undo window 5m"],
+    );
+    assert_shows(&answer(&format!("undo {name}")), 0, &["undone by user:ada"]);
+    assert!(
+        sets.wait_reason("app", "Undone")
+            .await
+            .contains("was undone by user:ada")
+    );
+    let status = sets.must_get("app").await.status.expect("a status");
+    assert_eq!(
+        (status.request, status.drifted_keys),
+        (Some(name), vec!["limit".to_owned(), "new".to_owned()])
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn approved_requests_wait_for_their_time_and_for_the_end_of_a_freeze() {
+    let cluster = Cluster::serving().await;
+    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let run = |line: &str| terminal.shows(line);
+    let answer = |command: &str| terminal.confirms(&format!("kubectl confman {command}"));
+    let requests = cluster.world.api::<PublishRequest>("admin").await;
+    let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
+    let past = json!({"namespaceRef": {"name": "payments"}, "key": "a", "operation": "Delete", "publishAt": "2020-01-01T00:00:00Z"});
+    let refused = cluster.world.create("ada", "publishrequests", "past", past).await;
+    assert_refused(refused, "spec.publishAt: 2020-01-01T00:00:00.000Z is in the past");
+
+    let tomorrow = Timestamp::now() + SignedDuration::from_hours(24);
+    let later = submit(&terminal, &format!("payments/later 1 --publish-at {tomorrow}"));
+    assert_shows(&answer("approve --context bob"), 0, &["approved; it is scheduled for"]);
+    assert_shows(
+        &run("kubectl confman review --context cleo"),
+        0,
+        &["Nothing waits for you"],
+    );
+    assert_shows(
+        &answer(&format!("publish {later} --context cleo")),
+        3,
+        &["it is scheduled for"],
+    );
+
+    tighten(&cluster, json!({"freeze": {"reason": "sale"}})).await;
+    assert!(namespaces.wait_reason("payments", "Frozen").await.ends_with("sale"));
+    requests.wait_reason(&later, "Frozen").await;
+    let held = submit(&terminal, "payments/held 1");
+    assert_shows(
+        &answer("approve --context bob"),
+        0,
+        &["approved; /teams/payments is frozen"],
+    );
+
+    // Lifting it needs another admin. Then the leader publishes, and the statuses follow.
+    let lifted = namespaces.merge("payments", &json!({"spec": {"freeze": null}})).await;
+    lifted.expect("platform governs");
+    namespaces.wait_condition("payments", "GovernancePending", "True").await;
+    assert_shows(
+        &answer("approve namespace/payments --context bob"),
+        0,
+        &["@ /governance/freeze", "is in force"],
+    );
+    requests.wait_reason(&held, "Published").await;
+    requests.wait_reason(&later, "Scheduled").await;
+}
