@@ -127,6 +127,10 @@ azure-backups: prepare ## Back up to, prune and restore from Azurite, with an ac
 readers: prepare ## Read dotenv and properties output with its real readers (needs npm, pip, dash, a JDK, kubectl and the docker client)
 	@$(STEP) "readers of dotenv and properties" cargo test --locked -p confman-formats --lib -- --include-ignored write::readers::
 
+.PHONY: spring
+spring: build ## Read a node with the real Spring Cloud Config client (CONFIG=a directory of Spring YAML files; needs Maven and a JDK)
+	@e2e/scripts/spring
+
 .PHONY: upgrades
 upgrades: prepare ## Upgrade and roll back under load: from release 0.1.0, and to a stand-in for the next cluster version (builds both)
 	@e2e/scripts/upgrades

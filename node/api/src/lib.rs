@@ -27,6 +27,7 @@ pub mod publish_request;
 pub mod reading;
 pub mod routes;
 pub mod schema;
+pub mod spring;
 pub mod target;
 pub mod validation;
 pub mod watch;

@@ -79,6 +79,7 @@ limits! {
     VIEW = "view", 10_000, "keys", "Most keys of an effective view that is not JSON, which does not come in pages.";
     PROJECTION = "projection", 1024 * 1024, "bytes", "Most bytes of the files in one `ConfigMap`, as Kubernetes has it.";
     VIEW_BYTES = "view-bytes", 4 * 1024 * 1024, "bytes", "Most bytes of values of such a view.";
+    SPRING_NAMES = "spring-names", 32, "names", "Most applications, and most profiles, in one Spring request.";
     REQUESTS_LOOKED_AT = "requests-looked-at", 1_000, "requests",
         "Most publish requests that are looked at for one page of their list.";
     CURSOR = "cursor", 2_048, "bytes", "Longest cursor.";

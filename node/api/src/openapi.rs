@@ -23,6 +23,7 @@ use crate::routes::{Access, Method, Port, ROUTES, Route};
 /// Name of the security scheme of keys; the one of tokens is `bearer`, and client certificates need none in a request.
 const API_KEY_SCHEME: &str = "apiKey";
 const BEARER_SCHEME: &str = "bearer";
+const BASIC_SCHEME: &str = "basic";
 
 /// The document as JSON text with a newline at its end, exactly as committed.
 ///
@@ -104,7 +105,8 @@ fn operation(route: &Route) -> utoipa::openapi::path::Operation {
     }
     builder = builder.request_body(request_body(route.id.operation().body));
     if route.access == Access::Known {
-        for scheme in [API_KEY_SCHEME, BEARER_SCHEME] {
+        let basic = route.is_spring().then_some(BASIC_SCHEME);
+        for scheme in [API_KEY_SCHEME, BEARER_SCHEME].into_iter().chain(basic) {
             builder = builder.security(SecurityRequirement::new(scheme, Vec::<String>::new()));
         }
     }

@@ -101,6 +101,11 @@ impl Route {
         .contains(&self.id)
     }
 
+    /// True for Spring Cloud Config's protocol. Only there is an API key accepted as the password of Basic authentication.
+    pub fn is_spring(&self) -> bool {
+        matches!(self.id, RouteId::Spring | RouteId::SpringLabelled)
+    }
+
     /// The pattern before its first placeholder, without the slash at the end.
     pub fn prefix(&self) -> &'static str {
         self.pattern.split_once("/{").map_or(self.pattern, |(prefix, _)| prefix)
@@ -270,6 +275,12 @@ routes! {
         success: Success::Json("the backups", &["BackupsView"]);
     Whoami: Public Get "/api/v1/whoami", Known, "Tells who the caller is and which roles they have", NONE,
         success: Success::Json("the caller", &["WhoamiView"]);
+    Spring: Public Get "/spring/{root}/{application}/{profiles}", Known,
+        "Reads the property sources of a Spring application; in `root`, `-` is a slash and `--` a hyphen", NONE,
+        success: Success::Json("the environment", &["SpringEnvironment"]);
+    SpringLabelled: Public Get "/spring/{root}/{application}/{profiles}/{label}", Known,
+        "The same, with the label `main` or `master`", NONE,
+        success: Success::Json("the environment", &["SpringEnvironment"]);
     OpenApi: Public Get "/api/v1/openapi.json", Open, "This description", NONE;
     Health: Public Get "/health", Open, "Tells whether the process works; never depends on a quorum", NONE,
         success: Success::Json("it works", &["HealthView"]);

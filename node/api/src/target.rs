@@ -115,7 +115,7 @@ pub fn request_id(text: &str) -> Result<RequestId, Problem> {
     RequestId::parse(text).map_err(|error| invalid("id", &error))
 }
 
-fn invalid(field: &str, error: &IdError) -> Problem {
+pub(crate) fn invalid(field: &str, error: &IdError) -> Problem {
     let limit = match error {
         IdError::NotAbsolute => "begins with /".to_owned(),
         IdError::TooLong { limit, .. } => format!("{limit} bytes"),

@@ -13,6 +13,7 @@ pub mod options;
 mod parse;
 mod read;
 mod resolve;
+pub mod spring;
 mod syntax;
 mod tree;
 mod value;

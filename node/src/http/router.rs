@@ -25,7 +25,7 @@ use super::middleware::observe::Observed;
 use super::response::reply;
 use super::routes::{
     admin, audit, backups, config, console, drafts, effective, health, history, identity, internal, keys, namespaces,
-    parse, poll, projection, publications, publish_requests, rollback, schemas, stamp_keys, watch, whoami,
+    parse, poll, projection, publications, publish_requests, rollback, schemas, spring, stamp_keys, watch, whoami,
 };
 use super::{App, SharedApp};
 use crate::net::remote::RemoteAddress;
@@ -226,6 +226,7 @@ async fn dispatch(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
         RouteId::DeleteConfig => config::delete::delete(app, call, body).await,
         RouteId::DescribeConfig => config::meta::describe(app, call, body).await,
         RouteId::EffectiveRoot | RouteId::Effective => effective::read(app, call).await,
+        RouteId::Spring | RouteId::SpringLabelled => spring::read(app, call).await,
         RouteId::History => history::read(app, call).await,
         RouteId::DraftsRoot | RouteId::ReadDraft => drafts::read(app, call).await,
         RouteId::WriteDraft => drafts::write(app, call, body).await,

@@ -22,6 +22,7 @@ pub(super) mod publications;
 pub mod publish_requests;
 pub mod rollback;
 pub mod schemas;
+pub mod spring;
 pub mod stamp_keys;
 pub mod watch;
 pub mod whoami;

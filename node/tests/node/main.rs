@@ -43,6 +43,7 @@ mod s3;
 mod schemas;
 mod secrets;
 mod spans;
+mod spring;
 mod status;
 mod streams;
 mod tokens;

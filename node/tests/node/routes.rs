@@ -27,6 +27,8 @@ fn example(route: &Route) -> String {
         | RouteId::RollBack => "apps/colour",
         RouteId::DescribeConfig => "apps/colour:meta",
         RouteId::DecidePublishRequest => "request-1/approve",
+        RouteId::Spring => "-/apps/default",
+        RouteId::SpringLabelled => "-/apps/default/main",
         RouteId::Audit
         | RouteId::AdminAudit
         | RouteId::Watch
@@ -162,6 +164,8 @@ fn with_viewers_role(route: &Route) -> u16 {
         | RouteId::Audit
         | RouteId::AdminAudit
         | RouteId::Watch
+        | RouteId::Spring
+        | RouteId::SpringLabelled
         | RouteId::Parse
         | RouteId::Whoami
         | RouteId::OpenApi

@@ -246,7 +246,8 @@ fn fits(pattern: &str, path: &str) -> bool {
 async fn every_route_has_a_method_that_calls_it() {
     let (client, sent) = recorded();
     let courier = CourierClient::over(client.transport.clone());
-    for route in ROUTES {
+    // Spring has its own client.
+    for route in ROUTES.iter().filter(|route| !route.is_spring()) {
         let is_called = match route.port {
             Port::Public => call(&client, route.id).await,
             Port::Internal => courier::call(&courier, route.id).await,

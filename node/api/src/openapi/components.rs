@@ -3,7 +3,7 @@
 use utoipa::openapi::security::{ApiKey, ApiKeyValue, Http, HttpAuthScheme, SecurityScheme};
 use utoipa::openapi::{ComponentsBuilder, ObjectBuilder, Ref, Schema};
 
-use super::{API_KEY_SCHEME, BEARER_SCHEME, problems};
+use super::{API_KEY_SCHEME, BASIC_SCHEME, BEARER_SCHEME, problems};
 use crate::api_keys::{ApiKeyView, IssueKeyBody, KeyIssuedView};
 use crate::audit::{
     AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditHeadView, AuditResourceSchema, AuditVerifyView,
@@ -36,6 +36,7 @@ use crate::publish_request::{
     RefusalView, RefusalsView, ReviewView, RollbackBody, StepView, UndoneView, WaitingView, WarningSchema,
 };
 use crate::schema::{BrokenRequestView, SchemaReport, SchemaView, SchemaWrittenView};
+use crate::spring::{SpringEnvironment, SpringPropertySource};
 use crate::watch::{
     ChangeSetEndView, ChangeView, ChangedRequest, ClosedReason, ClosedView, ReadyView, ResetReason, ResetView,
 };
@@ -138,6 +139,8 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<Pagination>()
         .schema_from::<Problem>()
         .schema_from::<EffectiveValueView>()
+        .schema_from::<SpringEnvironment>()
+        .schema_from::<SpringPropertySource>()
         .schema_from::<VersionView>()
         .schema_from::<VersionDiffView>()
         .schema_from::<DiffView>()
@@ -158,6 +161,7 @@ pub(super) fn components() -> ComponentsBuilder {
             API_KEY_SCHEME,
             SecurityScheme::ApiKey(ApiKey::Header(ApiKeyValue::new("X-API-Key"))),
         )
+        .security_scheme(BASIC_SCHEME, SecurityScheme::Http(Http::new(HttpAuthScheme::Basic)))
         .security_scheme(BEARER_SCHEME, SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer)))
 }
 

@@ -71,7 +71,10 @@ pub(super) fn of(route: &Route) -> Vec<ProblemType> {
             route.access == Access::Known && !writes && takes("consistency"),
             &[ProblemType::NotFound],
         ),
-        (!writes && is_negotiated(route) || watches, NEGOTIATED),
+        (
+            !writes && is_negotiated(route) || watches || route.is_spring(),
+            NEGOTIATED,
+        ),
         (writes, WRITES),
     ];
     let mut types: Vec<_> = sets

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::{Method, Route};
@@ -24,7 +26,7 @@ const CERTIFICATE_FIELD: &str = "client certificate";
 
 /// Who calls a route for known callers.
 pub async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) -> Result<Caller, Problem> {
-    let Some(credential) = shown(head)? else {
+    let Some(credential) = shown(head, route.is_spring())? else {
         // Only where nothing is changed, and only where the cluster lets everybody read.
         let anonymous = match route.method {
             Method::Get => authenticator.anonymous(),
@@ -34,15 +36,21 @@ pub async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) 
     };
     match authenticator.log_in(&credential, RemoteAddress::of(head)).await {
         Ok(known) => Ok(Caller::Known(known, credential)),
+        Err(error @ LoginError::Key(_)) if head.headers.contains_key(AUTHORIZATION) => {
+            Err(problem(&error).field(BEARER_FIELD))
+        }
         Err(error) => Err(problem(&error)),
     }
 }
 
 /// What the request carries; two things at once are refused, since they may be of two people.
-fn shown(head: &Parts) -> Result<Option<Credential>, Problem> {
+fn shown(head: &Parts, accepts_basic: bool) -> Result<Option<Credential>, Problem> {
     let key = only(&head.headers, &API_KEY, API_KEY_FIELD)?.map(|value| Credential::ApiKey(text(value).into()));
     let bearer = match only(&head.headers, &AUTHORIZATION, BEARER_FIELD)? {
-        Some(value) => Some(Credential::Bearer(bearer(value)?.into())),
+        Some(value) => Some(match behind_scheme(value, "basic").filter(|_| accepts_basic) {
+            Some(encoded) => Credential::ApiKey(password(encoded)?.into()),
+            None => Credential::Bearer(bearer(value)?.into()),
+        }),
         None => None,
     };
     let certificates = head.extensions.get::<PeerCertificates>();
@@ -72,11 +80,28 @@ fn text(value: &HeaderValue) -> &str {
     value.to_str().unwrap_or("")
 }
 
+fn behind_scheme<'h>(value: &'h HeaderValue, scheme: &str) -> Option<&'h str> {
+    let (given, rest) = text(value).split_once(' ')?;
+    given.eq_ignore_ascii_case(scheme).then(|| rest.trim())
+}
+
+/// The password of Basic authentication. No response challenges for it, so that browsers neither prompt for it nor send it
+/// on their own.
+fn password(encoded: &str) -> Result<String, Problem> {
+    let decoded = STANDARD.decode(encoded).unwrap_or_default();
+    // An API key has no colon; a user name such as `key:orders` may.
+    let text = String::from_utf8_lossy(&decoded);
+    text.rsplit_once(':')
+        .map(|(_, key)| key.trim().to_owned())
+        .ok_or_else(|| {
+            let detail =
+                "Basic credentials must be USER:API_KEY in base64; set spring.cloud.config.password to the key";
+            Problem::new(ProblemType::Unauthorized, detail).field(BEARER_FIELD)
+        })
+}
+
 fn bearer(value: &HeaderValue) -> Result<&str, Problem> {
-    let bearer = text(value)
-        .split_once(' ')
-        .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
-    bearer.map(|(_, token)| token.trim()).ok_or_else(|| {
+    behind_scheme(value, "bearer").ok_or_else(|| {
         let detail = "the header Authorization must be Bearer and a token";
         Problem::new(ProblemType::Unauthorized, detail).field(BEARER_FIELD)
     })
@@ -116,7 +141,7 @@ mod tests {
 
     #[test]
     fn a_request_carries_exactly_one_credential() {
-        let one = |headers: &[(&str, &str)]| shown(&head(headers)).map_err(|problem| problem.detail);
+        let one = |headers: &[(&str, &str)]| shown(&head(headers), false).map_err(|problem| problem.detail);
         assert_eq!(one(&[]), Ok(None));
         assert_eq!(one(&[("x-api-key", "k")]), Ok(Some(Credential::ApiKey("k".into()))));
         for scheme in ["Bearer", "bearer", "BEARER"] {
@@ -131,7 +156,7 @@ mod tests {
             &[("authorization", "Basic dTpw")],
             &[("authorization", "Bearer")],
         ] {
-            let problem = shown(&head(two)).expect_err("refused");
+            let problem = shown(&head(two), false).expect_err("refused");
             assert_eq!(problem.kind(), Some(ProblemType::Unauthorized), "{two:?}");
         }
     }
@@ -140,9 +165,12 @@ mod tests {
     fn a_certificate_and_a_key_at_once_are_refused() {
         let mut both = head(&[("x-api-key", "k")]);
         both.extensions.insert(PeerCertificates(Arc::new([])));
-        assert!(shown(&both).expect_err("refused").detail.contains("exactly one"));
+        assert!(shown(&both, false).expect_err("refused").detail.contains("exactly one"));
         let mut alone = head(&[]);
         alone.extensions.insert(PeerCertificates(Arc::new([])));
-        assert_eq!(shown(&alone), Ok(Some(Credential::ClientCertificate(Arc::new([])))));
+        assert_eq!(
+            shown(&alone, false),
+            Ok(Some(Credential::ClientCertificate(Arc::new([]))))
+        );
     }
 }

@@ -1,0 +1,176 @@
+//! The read protocol of Spring Cloud Config: what a path asks for, and the answer.
+
+#![allow(clippy::result_large_err, reason = "a problem ends its request")]
+
+use std::collections::BTreeMap;
+
+use confman_core::ids::NamespacePath;
+use percent_encoding::percent_decode_str;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::limits;
+use crate::problem::{Problem, ProblemType};
+use crate::target::invalid;
+
+/// The labels that mean the published values. Confman has no branches.
+const LABELS: [&str; 2] = ["main", "master"];
+/// How Spring writes a slash inside a segment.
+const SLASH: &str = "(_)";
+
+/// The configuration of a Spring application.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SpringEnvironment {
+    /// The application, as requested.
+    pub name: String,
+    /// The profiles, as requested.
+    pub profiles: Vec<String>,
+    /// The label, as requested.
+    pub label: Option<String>,
+    /// Log index of the last change to the namespaces that the sources come from.
+    pub version: String,
+    /// The sources, highest precedence first.
+    pub property_sources: Vec<SpringPropertySource>,
+}
+
+/// The properties of one namespace, or of one document of a file in it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SpringPropertySource {
+    /// Where they come from.
+    pub name: String,
+    /// Strings, numbers and booleans, by property name.
+    pub source: BTreeMap<String, serde_json::Value>,
+}
+
+/// What `{root}/{application}/{profiles}[/{label}]` asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SpringTarget {
+    /// The `application` segment, decoded.
+    pub name: String,
+    /// The namespace of each application; later ones take precedence.
+    pub applications: Vec<NamespacePath>,
+    /// The profiles; later ones take precedence.
+    pub profiles: Vec<String>,
+    /// The label.
+    pub label: Option<String>,
+}
+
+impl SpringTarget {
+    /// Parses the percent-encoded path behind `/spring/`.
+    pub fn parse(path: &str, has_label: bool) -> Result<Self, Problem> {
+        let segments = path.split('/').map(|it| percent_decode_str(it).decode_utf8_lossy());
+        let segments: Vec<_> = segments.collect();
+        let (root, name, profiles, label) = match (segments.as_slice(), has_label) {
+            ([root, name, profiles], false) => (root, name, profiles, None),
+            ([root, name, profiles, label], true) => (root, name, profiles, Some(label.to_string())),
+            _ => {
+                let detail = "a segment contains %2F; write a slash as - in the root, and as (_) in the application";
+                return Err(Problem::new(ProblemType::InvalidPath, detail).field("path"));
+            }
+        };
+        let root = parse_root(root)?;
+        let application = |name: &str| {
+            let path = below(&root, &name.replace(SLASH, "/"));
+            NamespacePath::parse(&path).map_err(|error| invalid("application", &error))
+        };
+        let applications = list("application", name)?.into_iter().map(application);
+        let target = Self {
+            name: name.to_string(),
+            applications: applications.collect::<Result<_, _>>()?,
+            profiles: list("profiles", profiles)?.into_iter().map(str::to_owned).collect(),
+            label,
+        };
+        let is_served = |label: &str| label.split(',').any(|label| LABELS.contains(&label.trim()));
+        if !target.label.as_deref().is_none_or(is_served) {
+            // 404, so that the client tries its next label.
+            let detail = "there is no such label; unset spring.cloud.config.label, and write the root as one segment, \
+                          such as teams-payments";
+            let problem = Problem::new(ProblemType::NotFound, detail);
+            return Err(problem.field("label").limit(LABELS.join(" or ")));
+        }
+        Ok(target)
+    }
+
+    /// The namespaces that the profiles would have, each with its profile; later ones take precedence. A profile whose name
+    /// cannot be a path segment has none.
+    pub fn profile_namespaces(&self) -> impl Iterator<Item = (NamespacePath, &str)> {
+        let profiles = self.profiles.iter().filter(|profile| !profile.contains('/'));
+        profiles.flat_map(|profile| {
+            let paths = self.applications.iter().map(|application| below(application, profile));
+            paths.filter_map(|path| Some((NamespacePath::parse(&path).ok()?, profile.as_str())))
+        })
+    }
+}
+
+/// Namespaces have no upper case.
+fn below(parent: &NamespacePath, name: &str) -> String {
+    let parent = parent.as_str().trim_end_matches('/');
+    format!("{parent}/{}", name.to_ascii_lowercase())
+}
+
+/// `-` is a slash and `--` a hyphen. That is unambiguous, since no segment begins or ends with a hyphen.
+fn parse_root(text: &str) -> Result<NamespacePath, Problem> {
+    let parts: Vec<_> = text.split("--").map(|part| part.replace('-', "/")).collect();
+    let path = parts.join("-");
+    let path = format!("/{}", path.strip_prefix('/').unwrap_or(&path));
+    NamespacePath::parse(&path).map_err(|error| {
+        let mut problem = invalid("root", &error);
+        problem.detail += "; in the root, write a slash as - and a hyphen as --";
+        problem
+    })
+}
+
+/// The names in a comma-separated list.
+fn list<'t>(field: &str, text: &'t str) -> Result<Vec<&'t str>, Problem> {
+    let names: Vec<_> = text.split(',').map(str::trim).filter(|it| !it.is_empty()).collect();
+    if names.is_empty() || names.len() > limits::SPRING_NAMES.value {
+        let detail = format!("the {field} segment lists {} names; give one, or a few", names.len());
+        let problem = Problem::new(ProblemType::InvalidPath, detail);
+        return Err(problem.field(field).limit(limits::SPRING_NAMES.text()));
+    }
+    Ok(names)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_names_namespaces() {
+        for (path, expected) in [
+            ("-/orders/default", "/orders /orders/default"),
+            (
+                "teams-a--b/order-api/eu-1",
+                "/teams/a-b/order-api /teams/a-b/order-api/eu-1",
+            ),
+            ("-a----b/x%28_%29Y/DEV", "/a--b/x/y /a--b/x/y/dev"),
+            ("s/a,b/p%2C%20q", "/s/a /s/b /s/a/p /s/b/p /s/a/q /s/b/q"),
+            ("s/a/..,p+q,p(_)q,", "/s/a"),
+        ] {
+            let target = SpringTarget::parse(path, false).expect(path);
+            let profiles = target.profile_namespaces().map(|(path, _)| path);
+            let all = target.applications.iter().cloned().chain(profiles);
+            assert_eq!(all.map(|it| it.to_string()).collect::<Vec<_>>().join(" "), expected);
+        }
+    }
+
+    #[test]
+    fn a_refusal_names_the_segment() {
+        let many = format!("s/a/{}", "p,".repeat(limits::SPRING_NAMES.value + 1));
+        for (path, has_label, status, field) in [
+            ("a---b/x/p", false, 400, "root"),
+            ("a(_)b/x/p", false, 400, "root"),
+            ("s/my%20app/p", false, 400, "application"),
+            ("s/..(_)x/p", false, 400, "application"),
+            ("s/,/p", false, 400, "application"),
+            (&many, false, 400, "profiles"),
+            ("s/a/b/main", false, 400, "path"),
+            ("teams/payments/orders/default", true, 404, "label"),
+        ] {
+            let problem = SpringTarget::parse(path, has_label).expect_err(path);
+            assert_eq!((problem.status, problem.field.as_deref()), (status, Some(field)));
+        }
+        assert!(SpringTarget::parse("s/a/p/feature(_)x%2Cmain", true).is_ok());
+    }
+}

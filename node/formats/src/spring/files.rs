@@ -1,0 +1,107 @@
+//! Keys that hold a whole Spring file, such as `application.yml` from a `ConfigMap`.
+
+use confman_api::spring::SpringTarget;
+use confman_core::value::{ConfigValue, ValueType};
+
+use super::flatten::{Flattener, ON_PROFILE, Properties, Unreadable, take};
+use super::{Key, profiles};
+use crate::decode::{decode, guess_charset};
+use crate::message::Report;
+use crate::options::Quotes;
+use crate::read;
+
+/// The name of the files that all applications share.
+const SHARED: &str = "application";
+/// Lowest precedence first.
+const EXTENSIONS: [&str; 3] = ["yaml", "yml", "properties"];
+const ON_PLATFORM: &str = "spring.config.activate.on-cloud-platform";
+
+/// What a key is to an application. Greater takes precedence.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    /// The file of another profile.
+    InactiveFile,
+    File(File),
+    Property,
+}
+
+/// Positions of the parts of a file's name. Greater takes precedence.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct File {
+    profile: Option<usize>,
+    name: usize,
+    extension: usize,
+}
+
+impl Kind {
+    pub(super) fn of(key: &Key, target: &SpringTarget) -> Self {
+        let is_text = matches!(key.value.value_type(), ValueType::String | ValueType::Binary);
+        let lower = key.name.as_str().to_ascii_lowercase();
+        let Some((stem, extension)) = lower.rsplit_once('.').filter(|_| is_text) else {
+            return Self::Property;
+        };
+        let Some(extension) = EXTENSIONS.iter().position(|known| *known == extension) else {
+            return Self::Property;
+        };
+        let applications = target.applications.iter().filter_map(|path| path.segments().last());
+        let files = [SHARED].into_iter().chain(applications).enumerate();
+        let files = files.filter_map(|(name, prefix)| {
+            let profile = match stem.strip_prefix(prefix)? {
+                "" => None,
+                rest => {
+                    let wanted = rest.strip_prefix('-')?;
+                    Some(target.profiles.iter().rposition(|it| it.eq_ignore_ascii_case(wanted))?)
+                }
+            };
+            Some(File {
+                profile,
+                name,
+                extension,
+            })
+        });
+        match files.max() {
+            Some(file) => Self::File(file),
+            None if stem.strip_prefix(SHARED).is_some_and(|rest| rest.starts_with('-')) => Self::InactiveFile,
+            None => Self::Property,
+        }
+    }
+}
+
+impl File {
+    pub(super) fn is_for_profile(self) -> bool {
+        self.profile.is_some()
+    }
+
+    /// The documents that apply to the `active` profiles on Kubernetes, with their numbers.
+    pub(super) fn active_documents(
+        self,
+        value: &ConfigValue,
+        active: &[String],
+        flattener: &mut Flattener,
+    ) -> Result<Vec<(usize, Properties)>, Unreadable> {
+        let bytes = value.canonical_bytes();
+        let decoded = decode(bytes, guess_charset(bytes)).map_err(|_| Unreadable::Line(1))?;
+        let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
+        let documents = match EXTENSIONS[self.extension] {
+            "properties" => read::properties::read(&text, Some(Quotes::Keep), &mut Report::default())?,
+            _ => read::yaml::read(&text)?,
+        };
+        let mut found = Vec::new();
+        for (number, document) in (1..).zip(documents) {
+            let line = document.line;
+            let mut properties = flattener.document(document)?;
+            let mut conditions = take(&mut properties, ON_PROFILE);
+            // How Spring Boot wrote it before 2.4.
+            conditions.extend(take(&mut properties, "spring.profiles"));
+            let matches = conditions.iter().map(|condition| profiles::matches(condition, active));
+            let matches: Vec<_> = matches.collect::<Option<_>>().ok_or(Unreadable::Line(line))?;
+            let platforms = take(&mut properties, ON_PLATFORM);
+            if (matches.is_empty() || matches.contains(&true))
+                && platforms.iter().all(|it| it.eq_ignore_ascii_case("kubernetes"))
+            {
+                found.push((number, properties));
+            }
+        }
+        Ok(found)
+    }
+}

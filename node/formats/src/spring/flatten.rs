@@ -1,0 +1,129 @@
+//! Values and documents as Spring properties: `a.b` for members and `a[0]` for items.
+
+use std::collections::BTreeMap;
+
+use confman_core::ids::ConfigKey;
+use confman_core::value::{ConfigValue, ValueType};
+use serde_json::Value as Json;
+
+use super::name::Name;
+use crate::read;
+use crate::syntax::SyntaxError;
+use crate::tree::{Node, Number, Value};
+use crate::write::flat;
+
+/// The property that ties a document to profiles.
+pub(super) const ON_PROFILE: &str = "spring.config.activate.on-profile";
+
+pub(super) type Properties = BTreeMap<String, Json>;
+
+/// Why a key has no properties.
+#[derive(Debug)]
+pub(super) enum Unreadable {
+    /// An error in this line.
+    Line(usize),
+    TooLarge,
+}
+
+impl From<SyntaxError> for Unreadable {
+    fn from(error: SyntaxError) -> Self {
+        Self::Line(error.line)
+    }
+}
+
+/// Flattens within a budget of bytes: every leaf repeats the names above it, so a small value can become very large.
+pub(super) struct Flattener {
+    bytes_left: usize,
+}
+
+impl Flattener {
+    pub(super) fn new(bytes: usize) -> Self {
+        Self { bytes_left: bytes }
+    }
+
+    /// The properties of a key.
+    pub(super) fn key(&mut self, key: &ConfigKey, value: &ConfigValue) -> Result<Properties, Unreadable> {
+        let tree = match value.value_type() {
+            ValueType::String | ValueType::Binary | ValueType::SecretRef => Value::Text(flat(value)),
+            ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
+                // Stored JSON is valid, so only a limit can refuse it.
+                let node = read::json::read(&flat(value)).map_err(|_| Unreadable::TooLarge)?;
+                node.map_or(Value::Null, |node| node.value)
+            }
+        };
+        let mut properties = Properties::new();
+        self.add(key.to_string(), tree, &mut properties)?;
+        // An imported document keeps this, but its namespace decides now. The client would switch the whole source off.
+        take(&mut properties, ON_PROFILE);
+        Ok(properties)
+    }
+
+    /// The properties of a document of a file.
+    pub(super) fn document(&mut self, document: Node) -> Result<Properties, Unreadable> {
+        let Value::Map(members) = document.value else {
+            return Err(Unreadable::Line(document.line));
+        };
+        let mut properties = Properties::new();
+        for (name, member) in members {
+            self.add(name, member.value, &mut properties)?;
+        }
+        Ok(properties)
+    }
+
+    fn add(&mut self, name: String, value: Value, properties: &mut Properties) -> Result<(), Unreadable> {
+        let bytes = name.len() + value.written().map_or(0, str::len);
+        self.bytes_left = self.bytes_left.checked_sub(bytes).ok_or(Unreadable::TooLarge)?;
+        let leaf = match value {
+            Value::Map(members) => {
+                return members.into_iter().try_for_each(|(inner, member)| {
+                    let separator = if inner.starts_with('[') { "" } else { "." };
+                    self.add(format!("{name}{separator}{inner}"), member.value, properties)
+                });
+            }
+            Value::List(items) if !items.is_empty() => {
+                let mut items = items.into_iter().enumerate();
+                return items.try_for_each(|(at, item)| self.add(format!("{name}[{at}]"), item.value, properties));
+            }
+            // Spring has no null: a source with one does not override the next.
+            Value::Null | Value::List(_) | Value::Bytes(_) => Json::from(""),
+            // Spring reads YAML 1.1.
+            Value::Bool(flag) | Value::Switch(_, flag) => flag.into(),
+            Value::Number(number) => typed(*number),
+            Value::Text(text) | Value::Date(text) => text.into(),
+        };
+        properties.insert(name, leaf);
+        Ok(())
+    }
+}
+
+/// A JSON number where that is exact, else the text. A leading zero means octal, as in YAML 1.1.
+fn typed(number: Number) -> Json {
+    let octal = number.written.strip_prefix('0');
+    if let Some(Ok(value)) = octal.map(|digits| u64::from_str_radix(digits, 8)) {
+        return value.into();
+    }
+    let json = number.json.unwrap_or_default();
+    let is_integer = !json.contains(['.', 'e', 'E']);
+    match json.parse::<serde_json::Number>() {
+        Ok(value) if !(is_integer && (value.is_f64() || octal.is_some_and(|it| it.starts_with(char::is_numeric)))) => {
+            value.into()
+        }
+        Ok(_) | Err(_) => number.written.into(),
+    }
+}
+
+/// Removes the property `name`, be it one value or a list, and returns its comma-separated items.
+pub(super) fn take(properties: &mut Properties, name: &str) -> Vec<String> {
+    let wanted = Name::of(name);
+    let mut items = Vec::new();
+    properties.retain(|name, value| {
+        if !name.starts_with("spring.") || Name::of(name).outermost_list() != wanted.as_str() {
+            return true;
+        }
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let found = text.split(',').map(str::trim).filter(|item| !item.is_empty());
+        items.extend(found.map(str::to_owned));
+        false
+    });
+    items
+}

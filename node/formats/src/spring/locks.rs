@@ -1,0 +1,54 @@
+//! Which properties the final keys of one namespace protect.
+
+use std::collections::BTreeSet;
+
+use confman_core::ids::ConfigKey;
+use confman_core::value::{ConfigValue, ValueType};
+
+use super::flatten::Properties;
+use super::name::Name;
+
+#[derive(Default)]
+pub(super) struct Locks {
+    keys: BTreeSet<ConfigKey>,
+    properties: BTreeSet<String>,
+    /// Objects and lists, which are final with all that is or could be in them.
+    trees: BTreeSet<String>,
+}
+
+impl Locks {
+    pub(super) fn add(&mut self, key: &ConfigKey, value: &ConfigValue, properties: &Properties) {
+        self.keys.insert(key.clone());
+        if value.value_type() == ValueType::Json {
+            self.trees.insert(Name::of(key.as_str()).as_str().to_owned());
+        }
+        for name in properties.keys().map(|name| Name::of(name)) {
+            // Any item in a nearer source would replace the whole list.
+            if name.is_in_list() {
+                self.trees.insert(name.outermost_list().to_owned());
+            }
+            self.properties.insert(name.as_str().to_owned());
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    pub(super) fn has_key(&self, key: &ConfigKey) -> bool {
+        self.keys.contains(key)
+    }
+
+    pub(super) fn has_property(&self, name: &Name) -> bool {
+        self.properties.contains(name.as_str())
+    }
+
+    /// Whether `name` in a nearer source would override something final. `a[0]` and `a.0` override `a=x,y`.
+    pub(super) fn covers(&self, name: &Name) -> bool {
+        let is_item_of = |list: &str| {
+            let next = name.as_str()[list.len()..].lines().next();
+            next.is_some_and(|next| next.parse::<usize>().is_ok()) && self.properties.contains(list)
+        };
+        self.has_property(name) || name.prefixes().any(|it| self.trees.contains(it) || is_item_of(it))
+    }
+}

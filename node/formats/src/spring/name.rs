@@ -1,0 +1,59 @@
+//! Property names as Spring's relaxed binding compares them: `maxSize`, `max-size` and `max_size` are one name.
+
+/// A name in a form that is equal for all its spellings.
+#[derive(Clone, Debug)]
+pub(super) struct Name {
+    /// Each element, followed by a line feed.
+    elements: String,
+    /// The length of `elements` before the first `[index]`.
+    list: Option<usize>,
+}
+
+impl Name {
+    pub(super) fn of(text: &str) -> Self {
+        let (mut elements, mut list, mut rest) = (String::new(), None, text);
+        while !rest.is_empty() {
+            if let Some((inner, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
+                if !inner.is_empty() && inner.bytes().all(|byte| byte.is_ascii_digit()) {
+                    list.get_or_insert(elements.len());
+                }
+                elements.extend([inner, "\n"]);
+                rest = after;
+                continue;
+            }
+            let end = match rest.find(['.', '[']) {
+                Some(0) if rest.starts_with('[') => rest.len(),
+                end => end.unwrap_or(rest.len()),
+            };
+            let (element, after) = rest.split_at(end);
+            let relaxed = element.replace(|it: char| !it.is_ascii_alphanumeric(), "");
+            if !relaxed.is_empty() {
+                elements.extend([&relaxed.to_ascii_lowercase(), "\n"]);
+            } else if !element.is_empty() {
+                elements.extend([element, "\n"]);
+            }
+            rest = after.strip_prefix('.').unwrap_or(after);
+        }
+        Self { elements, list }
+    }
+
+    pub(super) fn as_str(&self) -> &str {
+        &self.elements
+    }
+
+    /// Whether it is, or is inside, an item of a list.
+    pub(super) fn is_in_list(&self) -> bool {
+        self.list.is_some()
+    }
+
+    /// `a` for `a[0].b`; the whole name if it is in no list.
+    pub(super) fn outermost_list(&self) -> &str {
+        &self.elements[..self.list.unwrap_or(self.elements.len())]
+    }
+
+    /// `a`, `a.b` and `a.b.c` for `a.b.c`.
+    pub(super) fn prefixes(&self) -> impl Iterator<Item = &str> {
+        let ends = self.elements.match_indices('\n');
+        ends.map(|(end, _)| &self.elements[..=end])
+    }
+}

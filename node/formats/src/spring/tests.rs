@@ -1,0 +1,110 @@
+//! Property sources from layers.
+
+use serde_json::{Value, json};
+
+use super::*;
+
+/// In a key's name, a leading `!` marks it final and `?` hidden from the caller.
+fn layer(namespace: &str, keys: &Value) -> Layer {
+    let key = |(name, value): (&String, &Value)| Key {
+        name: ConfigKey::parse(name.trim_start_matches(['!', '?'])).expect("a key"),
+        value: ConfigValue::from_json_text(&value.to_string()).expect("a value"),
+        is_final: name.starts_with('!'),
+        is_visible: !name.starts_with('?'),
+    };
+    Layer {
+        namespace: NamespacePath::parse(namespace).expect("a path"),
+        profile: None,
+        keys: keys.as_object().expect("an object").iter().map(key).collect(),
+    }
+}
+
+/// Names and properties of the sources of `/shop/orders` with the profiles `eu,prod`.
+fn sources(own: &Value, inherited: &Value) -> Result<Value, SpringError> {
+    let target = SpringTarget::parse("shop/orders/eu,prod", false).expect("a target");
+    let sources = property_sources(&target, &[layer("/shop/orders", own), layer("/shop", inherited)])?;
+    Ok(sources.into_iter().map(|it| json!([it.name, it.source])).collect())
+}
+
+#[test]
+fn values_are_flattened_as_spring_does() {
+    let own = json!({
+        "server": {"port": 1, "ssl": {}, "hosts": [], "name": null},
+        "server.port": 2,
+        "routes": [{"id": "a", "args": {"[/**]": true, "a/b": 0.5}}, [1]],
+        "spring.config.activate.on-profile": "prod",
+        "nginx.yml": "a: 1",
+    });
+    let expected = json!({
+        "server.port": 2, "server.hosts": "", "server.name": "", "nginx.yml": "a: 1",
+        "routes[0].id": "a", "routes[0].args[/**]": true, "routes[0].args.a/b": 0.5, "routes[1][0]": 1,
+    });
+    assert_eq!(sources(&own, &json!({})), Ok(json!([["/shop/orders", expected]])));
+}
+
+#[test]
+fn a_final_key_wins_however_a_descendant_spells_it() {
+    let inherited = json!({
+        "!pool.max-size": 1, "pool": {"maxSize": 9}, "!tls": {"on": true}, "!hosts[0]": "a", "hosts[1]": "b", "!zones": "a,b",
+    });
+    let own = json!({
+        "!pool": {"maxSize": 2, "min": 2}, "POOL[maxsize]": 3, "pool.max_size.unit": "k", "tls.other": 1, "hosts": "x",
+        "zones.0": "x", "zones[0]": "x", "application.properties": "pool.max_size=4",
+    });
+    let expected = json!([
+        ["/shop/orders", {"pool.min": 2, "pool.max_size.unit": "k"}],
+        ["/shop", {"pool.max-size": 1, "tls.on": true, "hosts[0]": "a", "hosts[1]": "b", "zones": "a,b"}],
+    ]);
+    assert_eq!(sources(&own, &inherited), Ok(expected));
+}
+
+#[test]
+fn a_hidden_value_is_neither_shown_nor_silently_missing() {
+    let own = json!({"db": {"password": "dev"}, "hosts": ["x"]});
+    let replaced = json!({"?db": {"password": "prod"}, "?hosts": ["a", "b"]});
+    let expected = json!([["/shop/orders", {"db.password": "dev", "hosts[0]": "x"}]]);
+    assert_eq!(sources(&own, &replaced), Ok(expected));
+    let problem = sources(&own, &json!({"?db": {"password": "prod", "user": "root"}}));
+    let problem = problem.expect_err("db.user would be missing").problem();
+    assert_eq!((problem.status, problem.field.as_deref()), (403, Some("db")));
+}
+
+#[test]
+fn files_are_read_in_springs_order() {
+    let yaml = "\u{feff}a: on\r\nb: 010\nc: 08\n---\nspring.config.activate.on-profile: [dev, 'prod & !us']\na: 2\n---\n\
+                spring.profiles: dev\na: 3\n---\nspring.config.activate.on-cloud-platform: heroku\na: 4";
+    let own = json!({"a": 0, "application.yml": yaml, "orders.properties": "a='5'"});
+    let inherited = json!({"application-prod.yml": "a: 6", "application-eu.yml": "a: 7", "application-us.yml": "["});
+    let expected = json!([
+        ["/shop/application-prod.yml document 1", {"a": 6}],
+        ["/shop/application-eu.yml document 1", {"a": 7}],
+        ["/shop/orders", {"a": 0}],
+        ["/shop/orders/orders.properties document 1", {"a": "'5'"}],
+        ["/shop/orders/application.yml document 2", {"a": 2}],
+        ["/shop/orders/application.yml document 1", {"a": true, "b": 8, "c": "08"}],
+    ]);
+    assert_eq!(sources(&own, &inherited), Ok(expected));
+}
+
+#[test]
+fn a_broken_file_and_a_value_that_flattens_too_large_are_refused() {
+    let (path, line) = ("/shop/application.yml".to_owned(), 2);
+    let broken = json!({"application.yml": "a: 1\nb: c: secret"});
+    assert_eq!(sources(&json!({}), &broken), Err(SpringError::Malformed { path, line }));
+    let wide = json!({"a": {"n".repeat(100_000): vec![0; 100]}});
+    assert_eq!(sources(&wide, &json!({})), Err(SpringError::TooLarge));
+}
+
+#[test]
+fn profile_expressions_are_evaluated() {
+    let matches = |expression: &str| profiles::matches(expression, &["a".to_owned(), "é".to_owned()]);
+    for holds in ["a", "!b", "a & é", "b|c|é", "a & !(b | c)"] {
+        assert_eq!(matches(holds), Some(true), "{holds}");
+    }
+    for fails in ["A", "!a", "a & b", "!(a | b)"] {
+        assert_eq!(matches(fails), Some(false), "{fails}");
+    }
+    for malformed in ["", "a &", "a & b | c", "(a", "a)", &"(".repeat(100_000)] {
+        assert_eq!(matches(malformed), None);
+    }
+}

@@ -1,0 +1,185 @@
+//! Spring Cloud Config's read protocol: chooses the namespaces of an application and its profiles, and reads their keys.
+
+use std::collections::BTreeSet;
+
+use axum::body::Body;
+use confman_api::history::is_hidden;
+use confman_api::limits;
+use confman_api::problem::{Problem, ProblemType};
+use confman_api::routes::RouteId;
+use confman_api::spring::{SpringEnvironment, SpringTarget};
+use confman_core::access::Action;
+use confman_core::entry::Version;
+use confman_core::ids::NamespacePath;
+use confman_core::state::StateView as _;
+use confman_formats::spring::{Key, Layer, SpringError, property_sources};
+use confman_store::{ReadError, Room, SnapshotView};
+use http::Response;
+
+use super::effective::revision;
+use crate::auth::access::{Namespaces, layers, may};
+use crate::auth::known::Known;
+use crate::http::extract::call::{Call, not_found};
+use crate::http::response::reply;
+use crate::http::{App, off_thread, open};
+use crate::secrets::Secrets;
+
+/// A namespace that the application reads.
+struct Place {
+    namespace: NamespacePath,
+    profile: Option<String>,
+    is_readable: bool,
+}
+
+/// A live key as it is stored.
+struct Row {
+    version: Version,
+    is_final: bool,
+    is_visible: bool,
+}
+
+/// The rows of each place, and their revision.
+struct Contents {
+    places: Vec<(Place, Vec<Row>)>,
+    revision: u64,
+}
+
+/// The environment of an application. Every version of the protocol takes this JSON, so `Accept` is not looked at.
+pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
+    let path = call.path().strip_prefix("/spring/").ok_or_else(not_found)?;
+    let target = SpringTarget::parse(path, call.route.id == RouteId::SpringLabelled)?;
+    let actor = call.actor()?;
+    let may_read = |namespaces: &Namespaces| places(namespaces, actor, &target).is_ok();
+    let seen = app.fresh_for(call, may_read).await?;
+    let (actor, wanted) = (actor.clone(), target.clone());
+    let contents = app.list(move |view| match places(view.namespaces(), &actor, &wanted) {
+        Ok(places) => Ok(contents(view, places)?.ok_or_else(|| SpringError::TooLarge.problem())),
+        Err(problem) => Ok(Err(problem)),
+    });
+    let contents = contents.await??;
+    let secrets = app.judge.secrets().clone();
+    let mut response = off_thread(move || respond(target, contents, &secrets)).await??;
+    reply::mark_seen(&mut response, seen);
+    Ok(response)
+}
+
+/// The namespaces of the profiles, then of the applications, then their ancestors: highest precedence first.
+fn places(namespaces: &Namespaces, actor: &Known, target: &SpringTarget) -> Result<Vec<Place>, Problem> {
+    let is_readable = |path: &NamespacePath| may(namespaces, actor, Action::ReadPublished, path);
+    let profiles = target.profile_namespaces();
+    let profiles: Vec<_> = profiles.filter(|(path, _)| namespaces.contains_key(path)).collect();
+    let mut inherited = BTreeSet::new();
+    for application in &target.applications {
+        let own = profiles.iter().map(|(path, _)| path);
+        let mut views: Vec<_> = own.filter(|path| path.parent().as_ref() == Some(application)).collect();
+        let is_known = namespaces.contains_key(application) && is_readable(application);
+        if !is_known && !views.iter().any(|view| is_readable(view)) {
+            let detail = format!(
+                "{application} is no namespace that the caller may read; create it and grant the viewer role. In the \
+                 root, - is a slash and -- a hyphen"
+            );
+            return Err(Problem::new(ProblemType::NotFound, detail).field("application"));
+        }
+        // Not 404, and not left out: the application would start with the configuration of another environment.
+        if let Some(closed) = views.iter().find(|view| !is_readable(view)) {
+            let detail = format!("the caller may not read {closed}; grant the viewer role there, or drop the profile");
+            return Err(Problem::new(ProblemType::Forbidden, detail).field("profiles"));
+        }
+        if views.is_empty() {
+            views.push(application);
+        }
+        inherited.extend(views.into_iter().flat_map(|view| layers(namespaces, view)));
+    }
+    let profiles = profiles.into_iter().map(|(path, name)| (path, Some(name.to_owned())));
+    let applications = target.applications.iter().map(|path| (path.clone(), None));
+    let ancestors: Vec<_> = inherited.iter().map(|path| (path.clone(), None)).collect();
+    let all = ancestors.into_iter().chain(applications).chain(profiles).rev();
+    let all = all.filter(|(path, _)| inherited.remove(path));
+    let place = |(namespace, profile)| Place {
+        is_readable: is_readable(&namespace),
+        namespace,
+        profile,
+    };
+    Ok(all.map(place).collect())
+}
+
+/// The own keys of each place; none if they are more than a view may have.
+fn contents(view: &SnapshotView<'_>, places: Vec<Place>) -> Result<Option<Contents>, ReadError> {
+    // What the caller sees of the places above those that they may read.
+    let readable = places.iter().filter(|place| place.is_readable);
+    let mut views: Vec<_> = readable.map(|it| layers(view.namespaces(), &it.namespace)).collect();
+    let is_closed = |path: &NamespacePath| places.iter().any(|it| !it.is_readable && it.namespace == *path);
+    views.retain(|layers| layers.get(1).is_some_and(is_closed));
+    let mut room = Room {
+        items: limits::VIEW.value,
+        bytes: limits::VIEW_BYTES.value,
+    };
+    let mut contents = Contents {
+        places: Vec::new(),
+        revision: 0,
+    };
+    for place in places {
+        let (mut versions, own) = (Vec::new(), std::slice::from_ref(&place.namespace));
+        let is_full = room.is_used_up();
+        let rest = view.effective_versions(own, None, &mut room, |version| versions.push(version))?;
+        if is_full || rest.is_some() {
+            return Ok(None);
+        }
+        let rows = versions.into_iter().map(|version| {
+            let entry = view.entry(&place.namespace, &version.key)?;
+            Ok(Row {
+                is_final: entry.is_some_and(|entry| entry.meta.is_final),
+                is_visible: place.is_readable || is_shown(view, &views, &version)?,
+                version,
+            })
+        });
+        let rows = rows.collect::<Result<_, ReadError>>()?;
+        contents.revision = contents.revision.max(revision(view, &place.namespace)?);
+        contents.places.push((place, rows));
+    }
+    Ok(Some(contents))
+}
+
+/// Whether one of the effective `views` shows `version`.
+fn is_shown(view: &SnapshotView<'_>, views: &[Vec<NamespacePath>], version: &Version) -> Result<bool, ReadError> {
+    for layers in views {
+        let shown = view.effective_version(layers, &version.key)?;
+        if shown.is_some_and(|shown| shown.namespace == version.namespace) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn respond(target: SpringTarget, contents: Contents, secrets: &Secrets) -> Result<Response<Body>, Problem> {
+    let (mut layers, mut has_secrets) = (Vec::new(), false);
+    for (Place { namespace, profile, .. }, rows) in contents.places {
+        let mut keys = Vec::new();
+        for row in rows {
+            has_secrets |= is_hidden(&row.version);
+            let version = open(secrets, row.version)?;
+            keys.extend(version.value.map(|value| Key {
+                name: version.key,
+                value,
+                is_final: row.is_final,
+                is_visible: row.is_visible,
+            }));
+        }
+        layers.push(Layer {
+            namespace,
+            profile,
+            keys,
+        });
+    }
+    let mut response = reply::json(&SpringEnvironment {
+        property_sources: property_sources(&target, &layers).map_err(|error| error.problem())?,
+        name: target.name,
+        profiles: target.profiles,
+        label: target.label,
+        version: contents.revision.to_string(),
+    })?;
+    if has_secrets {
+        reply::mark_secret(&mut response);
+    }
+    Ok(response)
+}

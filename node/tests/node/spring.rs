@@ -1,0 +1,79 @@
+//! The Spring Cloud Config routes: which namespaces an application gets, and who may read them. `make spring` runs the real client.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use confman_api::problem::ProblemType;
+use confman_core::namespace::{Governance, SchemaBinding};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use crate::http::{Answer, Call};
+use crate::views::Tree;
+
+fn sources(answer: &Answer) -> Value {
+    answer.assert_status(200);
+    let environment = answer.json();
+    let sources = environment["propertySources"].as_array().expect("a list");
+    sources.iter().map(|it| json!([it["name"], it["source"]])).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_application_gets_what_its_caller_may_read_or_an_error() {
+    let tree = Tree::new().await;
+    let cluster = &tree.cluster;
+    let get = |path: &str, key: &str| {
+        Call::new(Method::GET, format!("http://{}{path}", cluster.http_address(0)), None)
+            .header("accept", "application/vnd.spring-cloud.config-server.v2+json")
+            .header(
+                "authorization",
+                format!("Basic {}", STANDARD.encode(format!("user:{key}"))),
+            )
+    };
+    let (all, eu_only) = (cluster.reader_key.as_str(), cluster.stranger_key.as_str());
+
+    let eu = json!(["/apps/web/eu (profile-EU)", {"vat.rate": 0.25}]);
+    let web = json!(["/apps/web", {"colour": "red"}]);
+    let before = get("/spring/apps/web/EU%2Cmissing/main", all).await;
+    let apps = json!(["/apps", {"colour": "blue", "limit": 10, "web-key": true}]);
+    assert_eq!(sources(&before), json!([eu, web, apps]));
+    // The overridden colour is not in this caller's effective view.
+    let apps = json!(["/apps", {"limit": 10, "web-key": true}]);
+    let answer = get("/spring/-/apps(_)web/EU", eu_only).await;
+    assert_eq!(sources(&answer), json!([eu, web, apps]));
+    for path in [
+        "/spring/apps/web/default",
+        "/spring/apps/none/eu",
+        "/spring/apps/web/eu/v2",
+    ] {
+        get(path, eu_only).await.assert_problem(ProblemType::NotFound);
+    }
+
+    let schema = r#"{"properties":{"token":{"x-confman-encrypted":true}}}"#;
+    let governance = Governance {
+        inherit: false,
+        roles: serde_json::from_value(json!({"publisher": ["key:reader"]})).expect("roles"),
+        schema: Some(SchemaBinding::Inline(schema.to_owned())),
+        ..Governance::inherited()
+    };
+    let body = cluster.stamper.declare_governed("prod", "/apps/web/prod", governance);
+    let declared = cluster.courier(0).declare_namespace(&body).await;
+    declared.expect("root may declare");
+    tree.put("/apps/web/prod/token", "\"hunter2\"").await;
+    let answer = get("/spring/apps/web/prod", all).await;
+    let prod = json!(["/apps/web/prod (profile-prod)", {"token": "hunter2"}]);
+    assert_eq!(sources(&answer), json!([prod]));
+    assert_eq!(answer.header("cache-control"), "no-store");
+    assert_ne!(answer.json()["version"], before.json()["version"]);
+    let answer = get("/spring/apps/web/EU,prod", all).await;
+    assert_eq!(sources(&answer).as_array().expect("a list")[..3], [prod, eu, web]);
+    let answer = get("/spring/apps/web/eu,prod", eu_only).await;
+    answer.assert_problem(ProblemType::Forbidden);
+
+    // No challenge makes a browser ask for Basic credentials, and other routes refuse them.
+    for (path, key) in [("/spring/apps/web/eu", "wrong"), ("/api/v1/effective/apps", all)] {
+        let answer = get(path, key).await;
+        answer.assert_problem(ProblemType::Unauthorized);
+        answer.assert_field("Authorization");
+        assert!(!answer.header("www-authenticate").contains("Basic"));
+    }
+}
