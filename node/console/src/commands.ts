@@ -1,5 +1,6 @@
 // Commands and manifests for what this login cannot do in the console. People paste them into a shell.
 import type { KeyChange, KubernetesObject, PublishRequest, ReviewAction } from "./api/types";
+import type { Terms } from "./terms";
 import { hexOf, INVISIBLE } from "./text";
 
 export function shellCommand(words: string[]): string {
@@ -38,8 +39,28 @@ function members(object: object): string {
   return present.map(([name, value]) => `${name}: ${typeof value === "string" ? quoted(value) : value}`).join(", ");
 }
 
+/** Lines of a `spec`. */
+function termLines({ undoWindow, autoUndo, publishAt }: Terms): string[] {
+  const given = Object.entries({ undoWindow, autoUndo, publishAt }).filter(([, value]) => value);
+  return given.map(([name, value]) => `  ${members({ [name]: value })}`);
+}
+
+function termFlags({ undoWindow, autoUndo, publishAt }: Terms): string[] {
+  return [
+    ...(undoWindow ? [`--undo-window=${undoWindow}`] : []),
+    ...(autoUndo ? ["--auto-undo"] : []),
+    ...(publishAt ? [`--publish-at=${publishAt}`] : []),
+  ];
+}
+
 /** Submits through Kubernetes. It holds the values, so the caller must leave out secrets. */
-export function kubectlSubmit(owner: KubernetesObject, name: string, changes: KeyChange[], reason: string): string {
+export function kubectlSubmit(
+  owner: KubernetesObject,
+  name: string,
+  changes: KeyChange[],
+  reason: string,
+  terms: Terms,
+): string {
   return [
     "kubectl create -f - <<'EOF'",
     "apiVersion: confman.io/v1alpha1",
@@ -48,15 +69,17 @@ export function kubectlSubmit(owner: KubernetesObject, name: string, changes: Ke
     "spec:",
     `  namespaceRef: {${members({ name: owner.name })}}`,
     ...(reason ? [`  reason: ${quoted(reason)}`] : []),
+    ...termLines(terms),
     "  changes:",
     ...changes.map((change) => `    - {${members(change)}}`),
     "EOF",
   ].join("\n");
 }
 
-export function kubectlRevert(request: PublishRequest, reason: string): string | undefined {
+export function kubectlRevert(request: PublishRequest, reason: string, terms: Terms): string | undefined {
   const target = pluginTarget(request);
-  return target && shellCommand(["kubectl", "confman", "revert", ...target, ...(reason ? [`--reason=${reason}`] : [])]);
+  const flags = [...(reason ? [`--reason=${reason}`] : []), ...termFlags(terms)];
+  return target && shellCommand(["kubectl", "confman", "revert", ...target, ...flags]);
 }
 
 /** Kubernetes tools change nulls and large numbers, so only simple JSON goes under `values`. */
@@ -70,7 +93,7 @@ function configSetEntry({ json, text, secretRef, binary }: KeyChange): [section:
 }
 
 /** The lines to change in the manifest of a ConfigSet. */
-export function configSetYaml(set: KubernetesObject, changes: KeyChange[]): string {
+export function configSetYaml(set: KubernetesObject, changes: KeyChange[], terms: Terms): string {
   const sections = new Map<string, string[]>();
   const removals: string[] = [];
   for (const change of changes) {
@@ -84,6 +107,7 @@ export function configSetYaml(set: KubernetesObject, changes: KeyChange[]): stri
     `metadata: {${members({ name: set.name, namespace: set.kubernetesNamespace })}}`,
     "spec:",
     "  # Only the changed keys: keep the rest of your manifest.",
+    ...termLines(terms),
     ...[...sections].flatMap(([section, lines]) => [`  ${section}:`, ...lines]),
     ...removals,
   ].join("\n");

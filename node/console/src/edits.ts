@@ -5,6 +5,8 @@ import type { KeyChange } from "./api/types";
 import { jsonError } from "./api/writes";
 import { useLogin } from "./auth/login";
 import { load, save } from "./storage";
+import type { TermsInput } from "./terms";
+import { count } from "./text";
 import { putOf, type Stored } from "./values";
 
 /** Which member of a change holds the value. */
@@ -24,6 +26,7 @@ export interface Edit {
 export interface Unsent {
   edits: Edit[];
   reason: string;
+  terms?: TermsInput;
   resubmits?: string;
   /** True if the browser's storage had no room. */
   isUnsaved?: boolean;
@@ -88,6 +91,20 @@ export function useUnsent(namespace: string): [Unsent, UpdateUnsent] {
 export function withEdits(current: Unsent, added: Edit[]): Unsent {
   const keys = new Set(added.map(({ key }) => key));
   return { ...current, edits: [...added, ...current.edits.filter(({ key }) => !keys.has(key))] };
+}
+
+const MAX_NAMED_KEYS = 10;
+
+/** Asks before `added` replaces unsent edits that differ from it. */
+export function confirmReplacing(edits: Edit[], added: Edit[]): boolean {
+  const content = (edit: Edit): string => JSON.stringify({ ...changeOf(edit), expectedVersion: 0 });
+  const incoming = new Map(added.map((edit) => [edit.key, content(edit)]));
+  const lost = edits.filter((edit) => incoming.has(edit.key) && incoming.get(edit.key) !== content(edit));
+  const names = lost.slice(0, MAX_NAMED_KEYS).map(({ key }) => key);
+  if (lost.length > MAX_NAMED_KEYS) names.push("…");
+  return (
+    lost.length === 0 || confirm(`Replace your unsent edits of ${count(lost.length, "key")}?\n\n${names.join("\n")}`)
+  );
 }
 
 /** What is left once `sent` is submitted: whatever was typed while it was under way. */

@@ -23,3 +23,14 @@ export function shortDigest(digest: string): string {
 export function includesIgnoringCase(text: string, search: string): boolean {
   return text.toLowerCase().includes(search.toLowerCase());
 }
+
+/** The value of a `datetime-local` field. */
+export function localTime(utc: string): string {
+  const time = new Date(utc);
+  if (Number.isNaN(time.getTime())) return "";
+  return new Date(time.getTime() - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
+export function capitalized(text: string): string {
+  return text.replace(/^./, (letter) => letter.toUpperCase());
+}

@@ -11,6 +11,7 @@ import {
 import { onSessionChange } from "../auth/session";
 import { keyTarget, namespaceTarget } from "../paths";
 import { api, dataOf, fresh, hasStatus, isRefusal, send } from "./client";
+import { namespacesInterval, requestInterval } from "./polling";
 import type { ConfigSet, EffectiveValue, Namespace, PublishRequest, Schemas } from "./types";
 
 const MAX_PAGE = "1000";
@@ -76,7 +77,11 @@ export function useWhoami(): UseQueryResult<Schemas["WhoamiView"]> {
 export function useNamespaces(): UseQueryResult<Namespace[]> {
   const read = (cursor?: string): Promise<Schemas["NamespacePage"]> =>
     dataOf(api.GET("/api/v1/namespaces", { params: { query: { ...fresh(), limit: MAX_PAGE, cursor } } }));
-  return useQuery({ queryKey: ["governance", "namespaces"], queryFn: () => allPages(read) as Promise<Namespace[]> });
+  return useQuery({
+    queryKey: ["governance", "namespaces"],
+    queryFn: () => allPages(read) as Promise<Namespace[]>,
+    refetchInterval: ({ state }) => namespacesInterval(state.data, Date.now()),
+  });
 }
 
 /** Undefined while loading, and for a namespace that this login cannot read. */
@@ -91,6 +96,7 @@ export function useRequest(id: string): UseQueryResult<PublishRequest> {
       const params = { path: { id }, query: fresh() };
       return (await dataOf(api.GET("/api/v1/publish-requests/{id}", { params }))) as PublishRequest;
     },
+    refetchInterval: ({ state }) => requestInterval(state.data, Date.now()),
   });
 }
 

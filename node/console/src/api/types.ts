@@ -3,7 +3,7 @@ import type { components } from "./openapi";
 
 export type Schemas = components["schemas"];
 
-export type ReviewAction = "approve" | "reject" | "publish" | "withdraw";
+export type ReviewAction = "approve" | "reject" | "publish" | "withdraw" | "undo";
 
 export interface KubernetesObject {
   kubernetesNamespace: string;
@@ -43,8 +43,24 @@ export interface GovernanceChange {
 
 export type Refusal = Schemas["RefusalView"];
 
+/** Only `kubectl confman ui` reports it: nodes do not know workloads. */
+export interface Delivery {
+  reason: string;
+  message?: string;
+  workloads?: {
+    stage: string;
+    kind: string;
+    name: string;
+    state: string;
+    updated?: number;
+    desired?: number;
+    message?: string | null;
+  }[];
+}
+
 export type PublishRequest = Omit<Schemas["PublishRequestView"], "governance"> & {
   governance?: GovernanceChange;
+  delivery?: Delivery | null;
 };
 
 export type Namespace = Omit<Schemas["NamespaceView"], "managedBy"> & {

@@ -7,6 +7,9 @@ import type { KeyChange, PublishRequest, ReviewAction, Schemas, Submission } fro
 /** The most that a PublishRequest object holds for one key. */
 const MAX_OBJECT_VALUE_BYTES = 128 * 1024;
 
+/** How long after the last keystroke a dry run starts. */
+export const TYPING_PAUSE_MS = 300;
+
 /** Why `text` is not JSON, if it is not. */
 export function jsonError(text: string): string | undefined {
   try {

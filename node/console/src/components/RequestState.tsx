@@ -24,7 +24,11 @@ export const STATES: Record<string, Look> = {
   Superseded: { label: "Superseded", tone: "neutral", icon: SkipIcon },
 };
 
+/** Not a state of the API, where such a request stays Published. */
+const UNDONE: Look = { label: "Undone", tone: "warning", icon: UndoIcon };
+
 export function lookOf(state: string): Look {
+  if (state === "Undone") return UNDONE;
   return STATES[state] ?? { label: state, tone: "neutral", icon: GitPullRequestIcon };
 }
 

@@ -9,11 +9,13 @@ import type { Namespace, PublishRequest, Submission } from "../api/types";
 import { submit, withDrafts } from "../api/writes";
 import { useLogin } from "../auth/login";
 import { kubectlSubmit, shellCommand } from "../commands";
+import { termsOf, type TermsInput } from "../terms";
 import { count } from "../text";
 import { urls } from "../urls";
 import { CodeBlock } from "./CodeBlock";
 import { Impact, Warnings } from "./consequences";
 import { ErrorAlert, Notice } from "./states";
+import { TermsFields } from "./TermsFields";
 
 interface Props {
   namespace: string;
@@ -24,6 +26,9 @@ interface Props {
   isBehind?: boolean;
   reason: string;
   onReasonChange: (reason: string) => void;
+  /** The caller puts them into `submission`, so that the dry run checks them. */
+  terms: TermsInput;
+  onTermsChange: (terms: TermsInput) => void;
   onSubmitted?: (sent: Submission) => void;
   /** Does the same through Kubernetes, where a manifest of the changes cannot. */
   command?: string;
@@ -74,6 +79,7 @@ export function SubmitForm(props: Props): ReactNode {
         value={reason}
         onChange={(event) => props.onReasonChange(event.target.value)}
       />
+      <TermsFields namespace={namespace} value={props.terms} onChange={props.onTermsChange} />
       {submission && <ErrorAlert error={dryRun.error} retry={isRefusal(dryRun.error) ? undefined : dryRun.refetch} />}
       {shown && <Warnings request={shown} />}
       <ErrorAlert error={send.error} />
@@ -106,7 +112,7 @@ function ClosedChannel(props: Props & { owner: Namespace; checked: PublishReques
   const holdsSecret = submission?.changes?.some(({ key, operation }) => secrets.has(key) && !operation);
   const manifest =
     object && checked && submission?.changes && !holdsSecret
-      ? kubectlSubmit(object, name, submission.changes, reason.trim())
+      ? kubectlSubmit(object, name, submission.changes, reason.trim(), termsOf(props.terms))
       : undefined;
   const command = props.command ?? manifest;
   return (

@@ -2,6 +2,7 @@ import { type ReactNode, useSyncExternalStore } from "react";
 
 const relative = new Intl.RelativeTimeFormat("en");
 const absolute = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+const zoned = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "long" });
 
 function everyMinute(listener: () => void): () => void {
   const timer = setInterval(listener, 60_000);
@@ -23,6 +24,15 @@ export function Time({ at, exact = false }: { at: string; exact?: boolean }): Re
   return (
     <time dateTime={at} title={exact ? at : absolute.format(time)}>
       {text}
+    </time>
+  );
+}
+
+/** With its time zone, for a time that people agree on. */
+export function Moment({ at }: { at: string }): ReactNode {
+  return (
+    <time dateTime={at} title={at}>
+      {zoned.format(new Date(at))}
     </time>
   );
 }

@@ -1,11 +1,14 @@
 import { Modal } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
 import { type ReactNode, useMemo, useState } from "react";
 
 import type { Submission } from "../api/types";
-import { useDryRun } from "../api/writes";
+import { TYPING_PAUSE_MS, useDryRun } from "../api/writes";
+import { FreezeNotice } from "../components/FreezeNotice";
 import { Loading } from "../components/states";
 import { SubmitForm } from "../components/SubmitForm";
 import { Visible } from "../components/Visible";
+import { NO_TERMS, type Terms, termsOf } from "../terms";
 import { count } from "../text";
 import { ChangeList } from "./ChangeList";
 import { changesOf } from "./changes";
@@ -15,7 +18,7 @@ interface Props {
   /** Its reason is a suggestion. */
   submission: Submission;
   onClose: () => void;
-  command?: (reason: string) => string | undefined;
+  command?: (reason: string, terms: Terms) => string | undefined;
   /** Other ways to do it, below the form. */
   footer?: (reason: string) => ReactNode;
 }
@@ -23,20 +26,26 @@ interface Props {
 /** Shows what a rollback, revert or promotion would change, and submits it. */
 export function ProposeDialog({ title, submission, onClose, command, footer }: Props): ReactNode {
   const [reason, setReason] = useState(submission.reason ?? "");
-  const dryRun = useDryRun(submission);
+  const [terms, setTerms] = useState(NO_TERMS);
+  const [settled] = useDebouncedValue(terms, TYPING_PAUSE_MS);
+  const dryRun = useDryRun({ ...submission, ...termsOf(settled) });
   const changes = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
   return (
     <Modal opened onClose={onClose} size={880} title={<Visible text={title} />}>
       <div className="stack">
+        <FreezeNotice namespace={submission.namespace} />
         {changes && <ChangeList changes={changes} heading={count(changes.length, "changed key")} />}
         {dryRun.isPending && <Loading />}
         <SubmitForm
           namespace={submission.namespace}
-          submission={submission}
+          submission={{ ...submission, ...termsOf(terms) }}
           dryRun={dryRun}
+          isBehind={settled !== terms}
+          terms={terms}
+          onTermsChange={setTerms}
           reason={reason}
           onReasonChange={setReason}
-          command={command?.(reason)}
+          command={command?.(reason, termsOf(terms))}
         />
         {footer?.(reason)}
       </div>

@@ -15,7 +15,7 @@ import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/stat
 import { Time } from "../components/Time";
 import { Visible } from "../components/Visible";
 import { namespaceTarget } from "../paths";
-import { count } from "../text";
+import { count, localTime } from "../text";
 import { setQuery, urls, useQueryParameters } from "../urls";
 
 const FILTERS = [
@@ -47,12 +47,6 @@ const ACTIONS: Record<string, string | undefined> = {
 };
 
 /** The address has UTC, so that a link means the same to everyone; the field has local time. */
-function localTime(utc: string): string {
-  const time = new Date(utc);
-  if (Number.isNaN(time.getTime())) return "";
-  return new Date(time.getTime() - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-}
-
 function applyFilters(form: HTMLFormElement): void {
   const data = new FormData(form);
   const entries = FILTERS.map(({ name, type }): [string, string] => {

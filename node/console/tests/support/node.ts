@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 
 import type { PublishRequest } from "../../src/api/types";
 import type { Config } from "../../src/auth/session";
+import type { Terms } from "../../src/terms";
 
 export type User = "ada" | "bob";
 
@@ -67,11 +68,16 @@ export class DevNode {
   }
 
   /** As Ada. An undefined value deletes the key. */
-  submit(namespace: string, values: Record<string, unknown>, reason?: string): Promise<PublishRequest> {
+  submit(
+    namespace: string,
+    values: Record<string, unknown>,
+    reason?: string,
+    terms: Terms = {},
+  ): Promise<PublishRequest> {
     const changes = Object.entries(values).map(([key, value]) =>
       value === undefined ? { key, operation: "Delete" } : { key, value },
     );
-    return this.call("ada", "POST", "/publish-requests", { namespace, changes, reason });
+    return this.call("ada", "POST", "/publish-requests", { namespace, changes, reason, ...terms });
   }
 
   /** As Bob. */
@@ -80,8 +86,13 @@ export class DevNode {
     await this.call("bob", "POST", `/publish-requests/${id}/${action}`, { digest, comment });
   }
 
-  async publish(namespace: string, values: Record<string, unknown>, reason?: string): Promise<PublishRequest> {
-    const request = await this.submit(namespace, values, reason);
+  async publish(
+    namespace: string,
+    values: Record<string, unknown>,
+    reason?: string,
+    terms?: Terms,
+  ): Promise<PublishRequest> {
+    const request = await this.submit(namespace, values, reason, terms);
     await this.decide(request.id, "approve");
     return request;
   }

@@ -41,7 +41,10 @@ export async function addSamples(node: DevNode): Promise<Samples> {
     "Initial values",
   );
   await node.publish("/payments/eu", { currency: "EUR", region: "eu", "vat-rate": 0.19 }, "Launch in Europe");
-  const published = await node.publish("/payments", { "rate-limit": 100 }, "Double the rate limit");
+  const published = await node.publish("/payments", { "rate-limit": 100 }, "Double the rate limit", {
+    undoWindow: "1h",
+    autoUndo: true,
+  });
   const rejected = await node.submit("/payments", { "log-level": "trace" }, "Trace every payment");
   await node.decide(rejected.id, "reject", "That would log card numbers.");
   const warned = await node.submit(

@@ -5,6 +5,7 @@ import { Link, Redirect } from "wouter";
 
 import { useAncestors, useNamespaces } from "../../api/queries";
 import type { Namespace } from "../../api/types";
+import { FreezeNotice } from "../../components/FreezeNotice";
 import { Label, PageHeader, TabLinks } from "../../components/page";
 import { Empty, Pending } from "../../components/states";
 import { Visible } from "../../components/Visible";
@@ -69,6 +70,7 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
         )}
         {managedBy && <Label tone="info">Managed in Kubernetes</Label>}
       </PageHeader>
+      <FreezeNotice namespace={path} />
       <TabLinks
         label="Namespace"
         tabs={[

@@ -38,6 +38,8 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
               ["Direct writes", workflow && (workflow.requireApproval ? "Not allowed" : "Allowed for publishers")],
               ["Publishing", workflow && (workflow.publish === "manual" ? "By a publisher" : "With the last approval")],
               ["Rollback", workflow && (workflow.rollback === "instant" ? "Instant for publishers" : "Reviewed")],
+              ["Default undo window", workflow?.defaultUndoWindow],
+              ["Longest undo window", workflow?.maxUndoWindow],
               ["Keys per request", workflow?.maxKeysPerRequest],
               ["Warnings", workflow && (workflow.warnings === "deny" ? "Refuse the request" : "Shown to reviewers")],
               ["Channels", channels.filter(Boolean).join(" and ")],

@@ -7,10 +7,11 @@ import { ApiError, hasStatus } from "../../api/client";
 import { useAncestors, useConfigSets, useNamespace, useNamespaces, useValues } from "../../api/queries";
 import { useSchemas } from "../../api/schemas";
 import type { ConfigSet, EffectiveValue, KeyChange, Submission } from "../../api/types";
-import { useDryRun } from "../../api/writes";
+import { TYPING_PAUSE_MS, useDryRun } from "../../api/writes";
 import { useLogin } from "../../auth/login";
 import { configSetYaml } from "../../commands";
 import { CodeBlock } from "../../components/CodeBlock";
+import { FreezeNotice } from "../../components/FreezeNotice";
 import { NamespaceLink, PageHeader, SearchInput, TabLinks } from "../../components/page";
 import { ShowMore } from "../../components/ShowMore";
 import { Empty, Notice, Pending } from "../../components/states";
@@ -19,6 +20,7 @@ import { ChangeList } from "../../diff/ChangeList";
 import { changesOf } from "../../diff/changes";
 import {
   changeOf,
+  confirmReplacing,
   type Edit,
   editOf,
   editOfChange,
@@ -29,13 +31,13 @@ import {
   withoutSent,
 } from "../../edits";
 import { pointerTokens } from "../../paths";
+import { NO_TERMS, type Terms, termsOf } from "../../terms";
 import { count, includesIgnoringCase } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
 import { EditCard } from "./EditCard";
 import { type Hint, hintsOf } from "./hints";
 import { ImportDialog } from "./ImportDialog";
 
-const TYPING_PAUSE_MS = 300;
 const FIRST_EDITS = 20;
 const MAX_SUGGESTIONS = 50;
 
@@ -63,7 +65,7 @@ interface EditorProps {
 function Editor({ namespace, live, hints }: EditorProps): ReactNode {
   const { config } = useLogin();
   const parameters = useQueryParameters();
-  const [{ edits, reason, resubmits, isUnsaved }, update] = useUnsent(namespace);
+  const [{ edits, reason, terms = NO_TERMS, resubmits, isUnsaved }, update] = useUnsent(namespace);
   const configSets = useConfigSets(namespace, config.mode === "kubectl");
   const [focused, setFocused] = useState<string>();
   const [file, setFile] = useState<File | null>(null);
@@ -73,8 +75,8 @@ function Editor({ namespace, live, hints }: EditorProps): ReactNode {
 
   const submission = useMemo((): Submission | undefined => {
     const changes = edits.filter((edit) => !incompleteness(edit)).map(changeOf);
-    return changes.length > 0 ? { namespace, changes, resubmits } : undefined;
-  }, [namespace, edits, resubmits]);
+    return changes.length > 0 ? { namespace, changes, resubmits, ...termsOf(terms) } : undefined;
+  }, [namespace, edits, resubmits, terms]);
   const [settled] = useDebouncedValue(submission, TYPING_PAUSE_MS);
   const dryRun = useDryRun(settled);
   const preview = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
@@ -93,6 +95,7 @@ function Editor({ namespace, live, hints }: EditorProps): ReactNode {
   };
   const addImported = (changes: KeyChange[]): void => {
     const added = changes.map((each) => ({ ...editOfChange(each, versionOf(each.key)), isSecret: isSecret(each.key) }));
+    if (!confirmReplacing(edits, added)) return;
     update((current) => withEdits(current, added));
     setFile(null);
   };
@@ -149,9 +152,10 @@ function Editor({ namespace, live, hints }: EditorProps): ReactNode {
               { label: "Preview", href: `${urls.edit(namespace)}?tab=preview`, isCurrent: isPreview },
             ]}
           />
+          <FreezeNotice namespace={namespace} />
           {isUnsaved && <Notice tone="warning">The browser cannot store these edits. Reloading loses them.</Notice>}
           {configSets.map((set) => (
-            <ConfigSetNotice key={set.name} set={set} edits={edits} />
+            <ConfigSetNotice key={set.name} set={set} edits={edits} terms={termsOf(terms)} />
           ))}
           {isPreview ? (
             submission && preview && !dryRun.error ? (
@@ -198,6 +202,8 @@ function Editor({ namespace, live, hints }: EditorProps): ReactNode {
             isBehind={settled !== submission}
             reason={reason}
             onReasonChange={(text) => update((current) => ({ ...current, reason: text }))}
+            terms={terms}
+            onTermsChange={(next) => update((current) => ({ ...current, terms: next }))}
             onSubmitted={({ changes = [] }) => update((current) => withoutSent(current, changes))}
           />
           {unfinished.length > 0 && <p className="muted small">Finish first: {unfinished.slice(0, 5).join(", ")}</p>}
@@ -295,7 +301,7 @@ function AddKey({ known, onAdd, onFile }: AddKeyProps): ReactNode {
   );
 }
 
-function ConfigSetNotice({ set, edits }: { set: ConfigSet; edits: Edit[] }): ReactNode {
+function ConfigSetNotice({ set, edits, terms }: { set: ConfigSet; edits: Edit[]; terms: Terms }): ReactNode {
   const keys = new Set(set.keys);
   const owned = edits.filter(({ key }) => keys.has(key));
   if (owned.length === 0) return null;
@@ -306,7 +312,7 @@ function ConfigSetNotice({ set, edits }: { set: ConfigSet; edits: Edit[] }): Rea
       title={`The ConfigSet ${set.kubernetesNamespace}/${set.name} owns ${owned.length} of these keys`}
     >
       <p>A request from here makes it drift, and its next edit proposes to undo yours. Change its manifest instead:</p>
-      <CodeBlock text={configSetYaml(set, shareable.map(changeOf))} />
+      <CodeBlock text={configSetYaml(set, shareable.map(changeOf), terms)} />
     </Notice>
   );
 }

@@ -6,7 +6,7 @@ import { api, dataOf } from "../../api/client";
 import type { KeyChange, Schemas } from "../../api/types";
 import { Notice, Pending } from "../../components/states";
 import { Name, Visible } from "../../components/Visible";
-import { count } from "../../text";
+import { capitalized, count } from "../../text";
 import { formatJson } from "../../values";
 
 const FORMATS = [
@@ -150,7 +150,7 @@ function OptionChoice({
         disabled={!(option.value ?? typed)}
         onClick={() => onChoose(option.value ?? typed)}
       >
-        {option.description.replace(/^./, (letter) => letter.toUpperCase())}
+        {capitalized(option.description)}
         {option.name === "document" && option.value && ` (${option.value})`}
       </Button>
     </span>

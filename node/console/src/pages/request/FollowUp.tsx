@@ -9,13 +9,18 @@ import type { PublishRequest } from "../../api/types";
 import { kubectlRevert } from "../../commands";
 import { requestedChanges } from "../../diff/changes";
 import { ProposeDialog } from "../../diff/ProposeDialog";
-import { editOf, useUnsent, withEdits } from "../../edits";
+import { confirmReplacing, editOf, useUnsent, withEdits } from "../../edits";
+import { inputOf } from "../../terms";
 import { urls } from "../../urls";
 
 /** What can be done about a closed request. */
 export function FollowUp({ request }: { request: PublishRequest }): ReactNode {
   if (request.governance) return null;
-  return request.state === "Published" ? <Revert request={request} /> : <Resubmit request={request} />;
+  return request.state === "Published" && !request.undone ? (
+    <Revert request={request} />
+  ) : (
+    <Resubmit request={request} />
+  );
 }
 
 function Revert({ request }: { request: PublishRequest }): ReactNode {
@@ -30,7 +35,7 @@ function Revert({ request }: { request: PublishRequest }): ReactNode {
         <ProposeDialog
           title={title}
           submission={{ namespace: request.namespace, reverts: request.id, reason: title }}
-          command={(reason) => kubectlRevert(request, reason)}
+          command={(reason, terms) => kubectlRevert(request, reason, terms)}
           onClose={close}
         />
       )}
@@ -40,7 +45,7 @@ function Revert({ request }: { request: PublishRequest }): ReactNode {
 
 function Resubmit({ request }: { request: PublishRequest }): ReactNode {
   const { id, namespace, reason } = request;
-  const [, update] = useUnsent(namespace);
+  const [unsent, update] = useUnsent(namespace);
   const [, navigate] = useLocation();
   const values = useValues(namespace).data;
   const edit = (): void => {
@@ -50,7 +55,13 @@ function Resubmit({ request }: { request: PublishRequest }): ReactNode {
       ...editOf(change.key, change, versions.get(change.key) ?? 0),
       isDeleted: !change.type,
     }));
-    update((current) => ({ ...withEdits(current, edits), reason: current.reason || (reason ?? ""), resubmits: id }));
+    if (!confirmReplacing(unsent.edits, edits)) return;
+    update((current) => ({
+      ...withEdits(current, edits),
+      reason: current.reason || (reason ?? ""),
+      terms: current.terms ?? inputOf(request),
+      resubmits: request.undone ? undefined : id,
+    }));
     navigate(urls.edit(namespace));
   };
   return (

@@ -7,22 +7,26 @@ import { hasStatus } from "../../api/client";
 import { useRequest } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
 import { Impact, Warnings } from "../../components/consequences";
+import { FreezeNotice } from "../../components/FreezeNotice";
 import { Facts, NamespaceLink, PageHeader } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { isOpen, StateBadge } from "../../components/RequestState";
 import { Empty, ErrorAlert, Notice, Pending } from "../../components/states";
-import { Time } from "../../components/Time";
+import { Moment, Time } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
 import { ChangeList } from "../../diff/ChangeList";
 import { changesOf } from "../../diff/changes";
 import { CutContext } from "../../diff/cut";
 import { count, shortDigest } from "../../text";
 import { urls } from "../../urls";
+import { Delivery } from "./Delivery";
 import { FollowUp } from "./FollowUp";
 import { Reviewers } from "./Reviewers";
 import { ReviewForm } from "./ReviewForm";
+import { TermsPanel } from "./TermsPanel";
 import { Timeline } from "./Timeline";
 import { titleOf } from "./title";
+import { Undo } from "./Undo";
 
 export function RequestPage({ id }: { id: string }): ReactNode {
   const query = useRequest(id);
@@ -62,7 +66,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
           )
         }
       >
-        <StateBadge state={state} />
+        <StateBadge state={request.undone ? "Undone" : state} />
         <span>
           <Principal name={request.requestedBy} /> {isOpen(state) ? "wants" : "asked"} to change{" "}
           {governance ? "the governance of" : `${count(changes.length, "key")} in`} <NamespaceLink path={namespace} />
@@ -87,6 +91,8 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
             </section>
           )}
           <Notices request={request} />
+          {request.delivery && <Delivery delivery={request.delivery} />}
+          <TermsPanel request={request} />
           <CutContext value={addCuts}>
             <ChangeList
               changes={changes}
@@ -105,6 +111,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
         </div>
         <aside className="sidebar" id="review" aria-label="Review">
           <ReviewForm request={request} isCut={cuts > 0} />
+          <Undo request={request} keys={changes.length} />
           <Reviewers request={request} />
           {review?.impact && <Impact namespace={namespace} impact={review.impact} />}
           <section className="side-section">
@@ -128,11 +135,54 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
 const MAX_NAMED_KEYS = 10;
 
 function Notices({ request }: { request: PublishRequest }): ReactNode {
-  const { key, baseVersion, review, governance, state } = request;
+  const { key, baseVersion, review, governance, state, undone } = request;
+  const waiting = state === "Approved" ? review?.waiting : undefined;
   const outdated = key && (review?.lastVersion ?? baseVersion) !== baseVersion ? [key] : (review?.outdatedKeys ?? []);
   const loosening = governance?.settings ?? governance?.cluster;
   return (
     <>
+      {undone && (
+        <Notice
+          tone="warning"
+          title={
+            <>
+              <Principal name={undone.by} /> undid this <Time at={undone.at} />
+            </>
+          }
+        >
+          {undone.comment && (
+            <p className="prose">
+              <Visible text={undone.comment.replaceAll("\r\n", "\n")} />
+            </p>
+          )}
+        </Notice>
+      )}
+      {waiting && (
+        <Notice
+          tone="info"
+          title={
+            <>
+              Approved, and waiting{" "}
+              {waiting.until ? (
+                <>
+                  until <Moment at={waiting.until} />
+                </>
+              ) : (
+                "for the freeze to be lifted"
+              )}
+            </>
+          }
+        >
+          {waiting.reason === "Scheduled" ? (
+            <p>Its base versions, schema and approvers are checked again at that publish time.</p>
+          ) : (
+            <p>
+              <Visible text={waiting.message} />
+            </p>
+          )}
+        </Notice>
+      )}
+      {isOpen(state) && !governance && !waiting && <FreezeNotice namespace={request.namespace} />}
       {isOpen(state) && outdated.length > 0 && (
         <Notice tone="warning" title="This request is out of date">
           <p>

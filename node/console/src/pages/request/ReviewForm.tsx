@@ -1,18 +1,14 @@
 import { Button, Textarea } from "@mantine/core";
 import { useDebouncedValue, useSessionStorage } from "@mantine/hooks";
 import { CheckIcon } from "@primer/octicons-react";
-import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 
-import { queryClient, useNamespace } from "../../api/queries";
+import { useNamespace } from "../../api/queries";
 import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
-import { decide } from "../../api/writes";
 import { useLogin } from "../../auth/login";
-import { curlReview, kubectlReview } from "../../commands";
-import { CodeBlock } from "../../components/CodeBlock";
 import { isOpen } from "../../components/RequestState";
 import { ErrorAlert, Notice } from "../../components/states";
-import { Visible } from "../../components/Visible";
+import { refusalFor, Refused, useDecision } from "./decision";
 
 /** A click that was aimed at Approve must not land on Publish. */
 const BUTTON_CHANGE_MS = 1000;
@@ -20,29 +16,17 @@ const BUTTON_CHANGE_MS = 1000;
 /** The node says which actions it would refuse this login, and why. Nothing is decided here. */
 export function ReviewForm({ request, isCut }: { request: PublishRequest; isCut: boolean }): ReactNode {
   const { config, me } = useLogin();
-  const workflow = useNamespace(request.namespace)?.effective?.workflow;
+  const effective = useNamespace(request.namespace)?.effective;
   const [comment, setComment] = useSessionStorage({
     key: `confman.comment ${me.principal} ${request.id}`,
     defaultValue: "",
   });
-  const decision = useMutation({
-    mutationFn: (action: ReviewAction) => decide(request, action, comment),
-    onSuccess: () => setComment(""),
-    onSettled: async () => {
-      void queryClient.invalidateQueries({ queryKey: ["values"] });
-      await queryClient.invalidateQueries({ queryKey: ["workflow"] });
-    },
-  });
+  const decision = useDecision(request, comment, () => setComment(""));
   const main = request.state === "Approved" ? "publish" : "approve";
   const [settled] = useDebouncedValue(main, BUTTON_CHANGE_MS);
   if (!isOpen(request.state)) return <ErrorAlert error={decision.error} />;
 
-  const refusalOf = (action: ReviewAction): Refusal | undefined => {
-    const refusal = request.review?.refusals?.[action] ?? undefined;
-    // The plugin sends these through the API server, if the request has an object there.
-    const hasChannel = config.mode === "kubectl" && kubectlReview(request, action) !== undefined;
-    return hasChannel && refusal?.code === "channelClosed" ? undefined : refusal;
-  };
+  const refusalOf = (action: ReviewAction): Refusal | undefined => refusalFor(request, action, config.mode);
   const refusal = refusalOf(main);
   const hasApproved = main === "approve" && request.review?.approvalsCounted.includes(me.principal) === true;
   const waitsForOthers =
@@ -95,30 +79,12 @@ export function ReviewForm({ request, isCut }: { request: PublishRequest; isCut:
           </Button>
         )}
       </div>
-      {main === "approve" && !request.governance && workflow && workflow.publish !== "manual" && (
-        <p className="muted small">The change goes live with the last approval.</p>
+      {main === "approve" && !request.governance && effective && effective.workflow.publish !== "manual" && (
+        <p className="muted small">
+          The change goes live with the last approval{request.publishAt && ", not before its publish time"}
+          {effective.freeze && ", once the freeze has ended"}.
+        </p>
       )}
     </section>
-  );
-}
-
-function Refused(props: { request: PublishRequest; action: ReviewAction; refusal: Refusal }): ReactNode {
-  const { request, action, refusal } = props;
-  const kubectl = refusal.code === "channelClosed" ? kubectlReview(request, action) : undefined;
-  return (
-    <Notice tone="info" title={`This login cannot ${action}`}>
-      <p>
-        <Visible text={refusal.message} />
-      </p>
-      {kubectl && (
-        <>
-          <CodeBlock text={kubectl} />
-          <p>
-            Or review it in <code>kubectl confman ui</code>.
-          </p>
-        </>
-      )}
-      {refusal.code === "kubernetesLogin" && <CodeBlock text={curlReview(request, action)} />}
-    </Notice>
   );
 }

@@ -8,11 +8,13 @@ import { Visible } from "../../components/Visible";
 
 export function Timeline({ request }: { request: PublishRequest }): ReactNode {
   const version = request.key && request.publishedVersion ? `version ${request.publishedVersion}` : "this";
+  const { steps, undone } = request;
+  const all = undone ? [...steps, { ...undone, kind: "Undone", actor: undone.by }] : steps;
   return (
     <section className="stack" aria-label="Timeline">
       <h2>Timeline</h2>
       <ol className="timeline">
-        {request.steps.map(({ kind, actor, at, comment }, index) => {
+        {all.map(({ kind, actor, at, comment }, index) => {
           const { icon: Picture, tone } = lookOf(kind === "Submitted" ? "PendingReview" : kind);
           return (
             <li key={index}>
@@ -25,7 +27,8 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
                     "Superseded"
                   ) : (
                     <>
-                      <Principal name={actor} avatar /> {kind.toLowerCase()} {kind === "Published" ? version : "this"}
+                      <Principal name={actor} avatar /> {kind === "Undone" ? "undid" : kind.toLowerCase()}{" "}
+                      {kind === "Published" ? version : "this"}
                     </>
                   )}{" "}
                   <Time at={at} />

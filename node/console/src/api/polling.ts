@@ -1,0 +1,28 @@
+// How soon to read again what changes without an event of the watch API: deliveries, and whatever depends on the clock.
+import type { Namespace, PublishRequest } from "./types";
+
+const SOON_MS = 2000;
+const LATER_MS = 15_000;
+/** The operator reports a delivery some time after the publish or undo that starts it. */
+const FIRST_REPORT_MS = 30_000;
+
+export function requestInterval(request: PublishRequest | undefined, now: number): number | false {
+  if (!request) return false;
+  const { state, steps, object, undone, undoUntil, review, delivery } = request;
+  if (state !== "Published") return review?.waiting ? LATER_MS : false;
+  const reason = delivery?.reason ?? "";
+  const isRecent = now - Date.parse(undone?.at ?? steps.at(-1)?.at ?? "") < FIRST_REPORT_MS;
+  if (["Queued", "RollingOut", "Soaking"].includes(reason) || (object && isRecent)) return SOON_MS;
+  if (reason === "RolloutFailed" || reason === "RolloutBlocked") return LATER_MS;
+  const left = undoUntil && !undone ? Date.parse(undoUntil) - now : -Infinity;
+  // A little longer than the window, since the node's clock decides.
+  return left > -LATER_MS && Math.max(left, SOON_MS);
+}
+
+export function namespacesInterval(namespaces: Namespace[] | undefined, now: number): number | false {
+  const isTimed = ({ settings, effective }: Namespace): boolean => {
+    const own = settings.governance.freeze;
+    return Boolean(effective?.freeze?.until) || Date.parse(own?.from ?? "") > now - LATER_MS;
+  };
+  return namespaces?.some(isTimed) === true && LATER_MS;
+}

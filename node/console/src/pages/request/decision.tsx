@@ -1,0 +1,68 @@
+// What the review form and the Undo button share: sending a decision, and saying why the node would refuse it.
+import { useMutation, type UseMutationResult } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+
+import { queryClient } from "../../api/queries";
+import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
+import { decide } from "../../api/writes";
+import type { Config } from "../../auth/session";
+import { curlReview, kubectlReview } from "../../commands";
+import { CodeBlock } from "../../components/CodeBlock";
+import { Notice } from "../../components/states";
+import { Visible } from "../../components/Visible";
+import { isAhead } from "../../terms";
+import { capitalized } from "../../text";
+
+export function useDecision(
+  request: PublishRequest,
+  comment: string,
+  onSuccess: () => void,
+): UseMutationResult<void, Error, ReviewAction> {
+  return useMutation({
+    mutationFn: (action: ReviewAction) => decide(request, action, comment),
+    onSuccess,
+    onSettled: async () => {
+      void queryClient.invalidateQueries({ queryKey: ["values"] });
+      await queryClient.invalidateQueries({ queryKey: ["workflow"] });
+    },
+  });
+}
+
+export function refusalFor(request: PublishRequest, action: ReviewAction, mode: Config["mode"]): Refusal | undefined {
+  const refusal = request.review?.refusals?.[action] ?? undefined;
+  // A closed channel hides every other reason.
+  if (refusal?.code === "channelClosed" && action === "undo" && !isAhead(request.undoUntil)) {
+    return { code: "undoUnavailable", message: "the undo window has ended; submit a revert for review instead" };
+  }
+  if (refusal?.code === "channelClosed" && action === "publish" && request.review?.waiting) {
+    return { code: "frozen", message: request.review.waiting.message };
+  }
+  // The plugin sends these through the API server, if the request has an object there.
+  const hasChannel = mode === "kubectl" && kubectlReview(request, action) !== undefined;
+  return hasChannel && refusal?.code === "channelClosed" ? undefined : refusal;
+}
+
+export function Refused(props: { request: PublishRequest; action: ReviewAction; refusal: Refusal }): ReactNode {
+  const { request, action, refusal } = props;
+  // The page says what the request waits for.
+  if (refusal.code === "frozen") return null;
+  // It is so for everyone, and the message says what cannot be done.
+  const title = refusal.code === "undoUnavailable" ? undefined : `This login cannot ${action}`;
+  const kubectl = refusal.code === "channelClosed" ? kubectlReview(request, action) : undefined;
+  return (
+    <Notice tone="info" title={title}>
+      <p>
+        <Visible text={title ? refusal.message : capitalized(refusal.message)} />
+      </p>
+      {kubectl && (
+        <>
+          <CodeBlock text={kubectl} />
+          <p>
+            Or review it in <code>kubectl confman ui</code>.
+          </p>
+        </>
+      )}
+      {refusal.code === "kubernetesLogin" && <CodeBlock text={curlReview(request, action)} />}
+    </Notice>
+  );
+}

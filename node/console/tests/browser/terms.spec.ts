@@ -1,0 +1,67 @@
+import { expect } from "@playwright/test";
+
+import { addKey, button, expectState, region, test, visit } from "../support/fixtures";
+
+test("a scheduled request waits, is undone by its requester alone, and shows its delivery", async ({ node, open }) => {
+  await node.createNamespace("/terms", { workflow: { minApprovers: 1, maxUndoWindow: "2h" } });
+  await node.publish("/terms", { limit: 5 });
+  const page = await open("ada", "/edit/terms?key=limit");
+  const submit = async (): Promise<string> => {
+    await button(page, "Submit for review").click();
+    await expectState(page, "Pending review");
+    const id = page.url().split("/").at(-1) ?? "";
+    await node.decide(id, "approve");
+    return id;
+  };
+
+  await page.getByLabel("Value of limit").fill("6");
+  await page.getByLabel("Undo window").fill("3h");
+  await expect(page.getByRole("alert")).toContainText("undoWindow");
+  await page.getByLabel("Undo window").fill("1h");
+  await page.getByLabel("Undo automatically").check();
+  const year = new Date().getFullYear() + 1;
+  await page.getByLabel("Publish at").fill(`${year}-01-02T03:04`);
+  await submit();
+  await expect(region(page, "Terms")).toContainText(new RegExp(`${year}.*Undo window of 1h.*Automatic undo`));
+  await expect(page.getByText("Approved, and waiting until")).toBeVisible();
+  await expect(button(page, "Publish")).toBeDisabled();
+  await button(page, "Withdraw").click();
+  await expectState(page, "Withdrawn");
+
+  const withdrawn = new URL(page.url()).pathname.replace("/ui", "");
+  await visit(page, "/edit/terms");
+  await (await addKey(page, "limit")).fill("9");
+  await visit(page, withdrawn);
+  for (const answer of ["dismiss", "accept"] as const) {
+    page.once("dialog", (dialog) => void dialog[answer]());
+    await button(page, "Edit and resubmit").click();
+  }
+  await expect(page.getByLabel("Undo window")).toHaveValue("1h");
+  await page.getByLabel("Publish at").fill("");
+  const id = await submit();
+  await expectState(page, "Published");
+  expect(await node.values("/terms")).toEqual({ limit: 6 });
+
+  // Only the plugin adds `delivery`. No event tells its progress, so the page must ask again.
+  const reasons = ["RollingOut", "Delivered"];
+  await page.route(new RegExp(`/publish-requests/${id}(\\?|$)`), async (route) => {
+    const workloads = [{ stage: "canary", kind: "Deployment", name: "web", state: reasons[0], updated: 1, desired: 2 }];
+    const request = (await (await route.fetch()).json()) as object;
+    await route.fulfill({ json: { ...request, delivery: { reason: reasons[0], workloads } } });
+  });
+  await page.reload();
+  await expect(region(page, "Delivery")).toContainText("Rolling out");
+  reasons.shift();
+  await expect(region(page, "Delivery")).toContainText("Delivered");
+  await page.unrouteAll({ behavior: "wait" });
+
+  await node.call("ada", "PUT", "/namespaces/terms:freeze", { freeze: { reason: "Stocktaking" } });
+  await button(page, "Undo").click();
+  await page.getByLabel("Reason").fill("It crashes");
+  await button(page, "Undo now").click();
+  await expectState(page, "Undone");
+  await expect(region(page, "Timeline")).toContainText(/undid this.*It crashes/);
+  expect(await node.values("/terms")).toEqual({ limit: 5 });
+  await visit(page, "/browse/terms");
+  await expect(page.getByText("/terms is frozen until the freeze is lifted")).toBeVisible();
+});
