@@ -103,6 +103,28 @@ spec:
                 maxLength: 128
                 nullable: true
                 type: string
+              freeze:
+                description: |-
+                  Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes from now
+                  on. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
+                nullable: true
+                properties:
+                  from:
+                    description: 'Start, in RFC 3339. Default: now.'
+                    maxLength: 64
+                    nullable: true
+                    type: string
+                  reason:
+                    description: Shown with the requests that wait.
+                    maxLength: 256
+                    nullable: true
+                    type: string
+                  until:
+                    description: 'End, in RFC 3339. Default: until the freeze is removed.'
+                    maxLength: 64
+                    nullable: true
+                    type: string
+                type: object
               historyRetention:
                 description: |-
                   Retention of old versions. A version is deleted only when it exceeds both limits. Default: inherited from the
@@ -475,6 +497,12 @@ spec:
                     maxItems: 2
                     type: array
                     x-kubernetes-list-type: set
+                  defaultUndoWindow:
+                    description: 'The undo window of requests that set no `undoWindow`, such as `1h`. Default: inherited, else none.'
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
                   maxKeysPerRequest:
                     description: 'Maximum number of keys that one request can change; 1 forbids change sets. Default: inherited, else 2000.'
                     format: int32
@@ -482,6 +510,14 @@ spec:
                     minimum: 1.0
                     nullable: true
                     type: integer
+                  maxUndoWindow:
+                    description: |-
+                      The longest undo window, at most `7d`; `0s` forbids undo. Raising it needs approval. Default: inherited, else
+                      `7d`.
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
                   minApprovers:
                     default: 1
                     description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
@@ -541,8 +577,8 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `Delivered`,
-                  `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
+                  `Delivered`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -818,13 +854,14 @@ spec:
                       type: string
                     decision:
                       description: |-
-                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
-                        only).
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`), `Withdraw` (requester
+                        only) or `Undo` (a published request, within its undo window).
                       enum:
                       - Approve
                       - Reject
                       - Publish
                       - Withdraw
+                      - Undo
                       type: string
                     reviewedDigest:
                       description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
@@ -1109,6 +1146,11 @@ spec:
           spec:
             description: The desired values.
             properties:
+              autoUndo:
+                description: |-
+                  Undo an edit automatically if its rollout fails within the undo window. Changing it replaces an open request.
+                  Default: false.
+                type: boolean
               binaryValues:
                 additionalProperties:
                   type: string
@@ -1118,6 +1160,9 @@ spec:
                 description: The last edit of the values. Written by admission only.
                 nullable: true
                 properties:
+                  autoUndo:
+                    description: '`spec.autoUndo` at that time.'
+                    type: boolean
                   contributors:
                     description: '`spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They cannot approve.'
                     items:
@@ -1128,6 +1173,10 @@ spec:
                     items:
                       type: string
                     type: array
+                  publishAt:
+                    description: '`spec.publishAt` at that time, unless it had passed.'
+                    nullable: true
+                    type: string
                   reason:
                     description: '`spec.reason` at that time.'
                     nullable: true
@@ -1185,6 +1234,10 @@ spec:
                     required:
                     - username
                     type: object
+                  undoWindow:
+                    description: '`spec.undoWindow` at that time.'
+                    nullable: true
+                    type: string
                 required:
                 - requestedBy
                 type: object
@@ -1216,6 +1269,13 @@ spec:
               prune:
                 description: 'Also request the deletion of keys that this object has published and no longer lists. Default: false.'
                 type: boolean
+              publishAt:
+                description: |-
+                  Publish no earlier than this time, in RFC 3339. Changing it replaces an open request; edits after that time ignore
+                  it. Default: once approved.
+                maxLength: 64
+                nullable: true
+                type: string
               reason:
                 description: 'Reason for the last edit: at most 2048 bytes. Changing only this creates no request.'
                 maxLength: 2048
@@ -1226,6 +1286,14 @@ spec:
                   type: string
                 description: Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
                 type: object
+              undoWindow:
+                description: |-
+                  The undo window of each edit's request, such as `1h`; `0s` for no undo. Changing it replaces an open request.
+                  Default: `workflow.defaultUndoWindow`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               values:
                 description: Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
                 type: object
@@ -1580,6 +1648,12 @@ spec:
                         maxItems: 2
                         type: array
                         x-kubernetes-list-type: set
+                      defaultUndoWindow:
+                        description: 'The undo window of requests that set no `undoWindow`, such as `1h`. Default: inherited, else none.'
+                        maxLength: 32
+                        nullable: true
+                        pattern: ^([0-9]+[dhms])+$
+                        type: string
                       maxKeysPerRequest:
                         description: 'Maximum number of keys that one request can change; 1 forbids change sets. Default: inherited, else 2000.'
                         format: int32
@@ -1587,6 +1661,14 @@ spec:
                         minimum: 1.0
                         nullable: true
                         type: integer
+                      maxUndoWindow:
+                        description: |-
+                          The longest undo window, at most `7d`; `0s` forbids undo. Raising it needs approval. Default: inherited, else
+                          `7d`.
+                        maxLength: 32
+                        nullable: true
+                        pattern: ^([0-9]+[dhms])+$
+                        type: string
                       minApprovers:
                         default: 1
                         description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
@@ -3359,13 +3441,14 @@ spec:
                       type: string
                     decision:
                       description: |-
-                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
-                        only).
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`), `Withdraw` (requester
+                        only) or `Undo` (a published request, within its undo window).
                       enum:
                       - Approve
                       - Reject
                       - Publish
                       - Withdraw
+                      - Undo
                       type: string
                     reviewedDigest:
                       description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
@@ -3663,6 +3746,9 @@ spec:
           spec:
             description: The requested change. Immutable.
             properties:
+              autoUndo:
+                description: 'Undo the change automatically if its rollout fails within the undo window. Default: false.'
+                type: boolean
               binary:
                 description: 'The value as bytes in base64: at most 131072 bytes decoded.'
                 maxLength: 174768
@@ -3819,6 +3905,11 @@ spec:
                 - Delete
                 - Rollback
                 type: string
+              publishAt:
+                description: 'Publish no earlier than this time, in RFC 3339, such as `2027-03-01T06:00:00Z`. Default: once approved.'
+                maxLength: 64
+                nullable: true
+                type: string
               reason:
                 description: 'Reason for the change: at most 2048 bytes.'
                 maxLength: 2048
@@ -3895,6 +3986,14 @@ spec:
                 minimum: 1.0
                 nullable: true
                 type: integer
+              undoWindow:
+                description: |-
+                  How long after publishing the requester or any publisher can undo the change alone, such as `1h`; `0s` for no
+                  undo. Default: `workflow.defaultUndoWindow`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               value:
                 description: Any JSON value.
                 nullable: true
@@ -4026,7 +4125,9 @@ spec:
                 nullable: true
                 type: string
               digest:
-                description: Digest of the cluster, path, key, operation, value and base version. A review must give it as `reviewedDigest`.
+                description: |-
+                  Digest of the cluster, path, key, operation, value, base version, undo window, `autoUndo` and `publishAt`. A review
+                  must give it as `reviewedDigest`.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -4133,13 +4234,14 @@ spec:
                       type: string
                     decision:
                       description: |-
-                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
-                        only).
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`), `Withdraw` (requester
+                        only) or `Undo` (a published request, within its undo window).
                       enum:
                       - Approve
                       - Reject
                       - Publish
                       - Withdraw
+                      - Undo
                       type: string
                     reviewedDigest:
                       description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
@@ -4222,6 +4324,34 @@ spec:
                 maxLength: 32
                 nullable: true
                 type: string
+              undoUntil:
+                description: When the undo window of a published request ends. A later version of one of its keys also prevents the undo.
+                maxLength: 32
+                nullable: true
+                type: string
+              undoWindow:
+                description: 'The undo window that reviewers approve: `spec.undoWindow`, or the namespace''s default.'
+                maxLength: 32
+                nullable: true
+                type: string
+              undone:
+                description: Set once the change is undone. `state` stays `Published`.
+                nullable: true
+                properties:
+                  by:
+                    description: 'Who undid it: a person, or the operator after a failed rollout.'
+                    type: string
+                  comment:
+                    description: Why.
+                    nullable: true
+                    type: string
+                  time:
+                    description: Time of the undo.
+                    type: string
+                required:
+                - by
+                - time
+                type: object
               violations:
                 description: 'The schema violations that block the request: the first 50.'
                 items:
@@ -4269,8 +4399,8 @@ spec:
             x-kubernetes-validations:
             - message: a review cannot be removed
               rule: '!has(oldSelf.reviews) || (has(self.reviews) && oldSelf.reviews.all(o, self.reviews.exists(n, n.reviewer == o.reviewer)))'
-            - message: the request is decided; its reviews stay as they are
-              rule: '!has(oldSelf.state) || !(oldSelf.state in [''Published'', ''Rejected'', ''Withdrawn'', ''Superseded'']) || !has(oldSelf.reviews) || (has(self.reviews) && self.reviews == oldSelf.reviews)'
+            - message: the request is decided; its reviews stay as they are, except for an Undo within its undo window
+              rule: '!has(oldSelf.state) || !(oldSelf.state in [''Published'', ''Rejected'', ''Withdrawn'', ''Superseded'']) || !has(oldSelf.reviews) || (has(self.reviews) && (self.reviews == oldSelf.reviews || (has(oldSelf.undoUntil) && !has(oldSelf.undone) && self.reviews.all(n, n.decision == ''Undo'' || n in oldSelf.reviews))))'
         required:
         - spec
         title: PublishRequest
@@ -4279,11 +4409,11 @@ spec:
         - message: reviews cannot be removed
           rule: '!has(oldSelf.status) || !has(oldSelf.status.reviews) || (has(self.status) && has(self.status.reviews))'
         - message: nobody reviews their own request; somebody else must approve it
-          rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.requestedBy) || self.status.reviews.all(r, r.reviewer != self.spec.requestedBy.username || r.decision in [''Withdraw'', ''Publish''])'
+          rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.requestedBy) || self.status.reviews.all(r, r.reviewer != self.spec.requestedBy.username || r.decision in [''Withdraw'', ''Publish'', ''Undo''])'
         - message: only the requester withdraws a request
           rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.requestedBy) || self.status.reviews.all(r, r.decision != ''Withdraw'' || r.reviewer == self.spec.requestedBy.username)'
         - message: nobody reviews a request that was made on their own behalf
-          rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.onBehalfOf) || self.status.reviews.all(r, r.decision in [''Withdraw'', ''Publish''] || !(r.reviewer in self.spec.onBehalfOf))'
+          rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.onBehalfOf) || self.status.reviews.all(r, r.decision in [''Withdraw'', ''Publish'', ''Undo''] || !(r.reviewer in self.spec.onBehalfOf))'
     served: true
     storage: true
     subresources:
@@ -5300,7 +5430,10 @@ spec:
         && r.stamp.?groups.orValue([]).all(g, g in request.userInfo.?groups.orValue([]))))
       reason: Forbidden
       message: "the uid or groups in the review's stamp are not yours; admission writes them"
-    - expression: "variables.fresh.all(r, r.decision == 'Withdraw') || variables.right.check('approve').allowed()"
+    - expression: >-
+        variables.fresh.all(r, r.decision == 'Withdraw'
+        || (r.decision == 'Undo' && r.reviewer == oldObject.spec.?requestedBy.?username.orValue('')))
+        || variables.right.check('approve').allowed()
       reason: Forbidden
       messageExpression: "request.userInfo.username + ' may not approve for config namespace ' + oldObject.spec.namespaceRef.name"
     # Every other status field, also those of later versions, without a list of them.

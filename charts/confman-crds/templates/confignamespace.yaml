@@ -90,6 +90,28 @@ spec:
                 maxLength: 128
                 nullable: true
                 type: string
+              freeze:
+                description: |-
+                  Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes from now
+                  on. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
+                nullable: true
+                properties:
+                  from:
+                    description: 'Start, in RFC 3339. Default: now.'
+                    maxLength: 64
+                    nullable: true
+                    type: string
+                  reason:
+                    description: Shown with the requests that wait.
+                    maxLength: 256
+                    nullable: true
+                    type: string
+                  until:
+                    description: 'End, in RFC 3339. Default: until the freeze is removed.'
+                    maxLength: 64
+                    nullable: true
+                    type: string
+                type: object
               historyRetention:
                 description: |-
                   Retention of old versions. A version is deleted only when it exceeds both limits. Default: inherited from the
@@ -462,6 +484,12 @@ spec:
                     maxItems: 2
                     type: array
                     x-kubernetes-list-type: set
+                  defaultUndoWindow:
+                    description: 'The undo window of requests that set no `undoWindow`, such as `1h`. Default: inherited, else none.'
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
                   maxKeysPerRequest:
                     description: 'Maximum number of keys that one request can change; 1 forbids change sets. Default: inherited, else 2000.'
                     format: int32
@@ -469,6 +497,14 @@ spec:
                     minimum: 1.0
                     nullable: true
                     type: integer
+                  maxUndoWindow:
+                    description: |-
+                      The longest undo window, at most `7d`; `0s` forbids undo. Raising it needs approval. Default: inherited, else
+                      `7d`.
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
                   minApprovers:
                     default: 1
                     description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
@@ -528,8 +564,8 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `GovernancePending`, `Projected`, `Delivered`,
-                  `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
+                  `Delivered`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -805,13 +841,14 @@ spec:
                       type: string
                     decision:
                       description: |-
-                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
-                        only).
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`), `Withdraw` (requester
+                        only) or `Undo` (a published request, within its undo window).
                       enum:
                       - Approve
                       - Reject
                       - Publish
                       - Withdraw
+                      - Undo
                       type: string
                     reviewedDigest:
                       description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'

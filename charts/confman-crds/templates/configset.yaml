@@ -45,6 +45,11 @@ spec:
           spec:
             description: The desired values.
             properties:
+              autoUndo:
+                description: |-
+                  Undo an edit automatically if its rollout fails within the undo window. Changing it replaces an open request.
+                  Default: false.
+                type: boolean
               binaryValues:
                 additionalProperties:
                   type: string
@@ -54,6 +59,9 @@ spec:
                 description: The last edit of the values. Written by admission only.
                 nullable: true
                 properties:
+                  autoUndo:
+                    description: '`spec.autoUndo` at that time.'
+                    type: boolean
                   contributors:
                     description: '`spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They cannot approve.'
                     items:
@@ -64,6 +72,10 @@ spec:
                     items:
                       type: string
                     type: array
+                  publishAt:
+                    description: '`spec.publishAt` at that time, unless it had passed.'
+                    nullable: true
+                    type: string
                   reason:
                     description: '`spec.reason` at that time.'
                     nullable: true
@@ -121,6 +133,10 @@ spec:
                     required:
                     - username
                     type: object
+                  undoWindow:
+                    description: '`spec.undoWindow` at that time.'
+                    nullable: true
+                    type: string
                 required:
                 - requestedBy
                 type: object
@@ -152,6 +168,13 @@ spec:
               prune:
                 description: 'Also request the deletion of keys that this object has published and no longer lists. Default: false.'
                 type: boolean
+              publishAt:
+                description: |-
+                  Publish no earlier than this time, in RFC 3339. Changing it replaces an open request; edits after that time ignore
+                  it. Default: once approved.
+                maxLength: 64
+                nullable: true
+                type: string
               reason:
                 description: 'Reason for the last edit: at most 2048 bytes. Changing only this creates no request.'
                 maxLength: 2048
@@ -162,6 +185,14 @@ spec:
                   type: string
                 description: Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
                 type: object
+              undoWindow:
+                description: |-
+                  The undo window of each edit's request, such as `1h`; `0s` for no undo. Changing it replaces an open request.
+                  Default: `workflow.defaultUndoWindow`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               values:
                 description: Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
                 type: object

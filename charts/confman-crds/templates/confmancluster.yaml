@@ -186,6 +186,12 @@ spec:
                         maxItems: 2
                         type: array
                         x-kubernetes-list-type: set
+                      defaultUndoWindow:
+                        description: 'The undo window of requests that set no `undoWindow`, such as `1h`. Default: inherited, else none.'
+                        maxLength: 32
+                        nullable: true
+                        pattern: ^([0-9]+[dhms])+$
+                        type: string
                       maxKeysPerRequest:
                         description: 'Maximum number of keys that one request can change; 1 forbids change sets. Default: inherited, else 2000.'
                         format: int32
@@ -193,6 +199,14 @@ spec:
                         minimum: 1.0
                         nullable: true
                         type: integer
+                      maxUndoWindow:
+                        description: |-
+                          The longest undo window, at most `7d`; `0s` forbids undo. Raising it needs approval. Default: inherited, else
+                          `7d`.
+                        maxLength: 32
+                        nullable: true
+                        pattern: ^([0-9]+[dhms])+$
+                        type: string
                       minApprovers:
                         default: 1
                         description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
@@ -1965,13 +1979,14 @@ spec:
                       type: string
                     decision:
                       description: |-
-                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
-                        only).
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`), `Withdraw` (requester
+                        only) or `Undo` (a published request, within its undo window).
                       enum:
                       - Approve
                       - Reject
                       - Publish
                       - Withdraw
+                      - Undo
                       type: string
                     reviewedDigest:
                       description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'

@@ -54,6 +54,9 @@ spec:
           spec:
             description: The requested change. Immutable.
             properties:
+              autoUndo:
+                description: 'Undo the change automatically if its rollout fails within the undo window. Default: false.'
+                type: boolean
               binary:
                 description: 'The value as bytes in base64: at most 131072 bytes decoded.'
                 maxLength: 174768
@@ -210,6 +213,11 @@ spec:
                 - Delete
                 - Rollback
                 type: string
+              publishAt:
+                description: 'Publish no earlier than this time, in RFC 3339, such as `2027-03-01T06:00:00Z`. Default: once approved.'
+                maxLength: 64
+                nullable: true
+                type: string
               reason:
                 description: 'Reason for the change: at most 2048 bytes.'
                 maxLength: 2048
@@ -286,6 +294,14 @@ spec:
                 minimum: 1.0
                 nullable: true
                 type: integer
+              undoWindow:
+                description: |-
+                  How long after publishing the requester or any publisher can undo the change alone, such as `1h`; `0s` for no
+                  undo. Default: `workflow.defaultUndoWindow`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               value:
                 description: Any JSON value.
                 nullable: true
@@ -417,7 +433,9 @@ spec:
                 nullable: true
                 type: string
               digest:
-                description: Digest of the cluster, path, key, operation, value and base version. A review must give it as `reviewedDigest`.
+                description: |-
+                  Digest of the cluster, path, key, operation, value, base version, undo window, `autoUndo` and `publishAt`. A review
+                  must give it as `reviewedDigest`.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -524,13 +542,14 @@ spec:
                       type: string
                     decision:
                       description: |-
-                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`) or `Withdraw` (requester
-                        only).
+                        `Approve`, `Reject`, `Publish` (an approved request, under `workflow.publish: manual`), `Withdraw` (requester
+                        only) or `Undo` (a published request, within its undo window).
                       enum:
                       - Approve
                       - Reject
                       - Publish
                       - Withdraw
+                      - Undo
                       type: string
                     reviewedDigest:
                       description: 'Digest of the reviewed change: `status.digest`, or `status.governance.digest` for a governance change.'
@@ -613,6 +632,34 @@ spec:
                 maxLength: 32
                 nullable: true
                 type: string
+              undoUntil:
+                description: When the undo window of a published request ends. A later version of one of its keys also prevents the undo.
+                maxLength: 32
+                nullable: true
+                type: string
+              undoWindow:
+                description: 'The undo window that reviewers approve: `spec.undoWindow`, or the namespace''s default.'
+                maxLength: 32
+                nullable: true
+                type: string
+              undone:
+                description: Set once the change is undone. `state` stays `Published`.
+                nullable: true
+                properties:
+                  by:
+                    description: 'Who undid it: a person, or the operator after a failed rollout.'
+                    type: string
+                  comment:
+                    description: Why.
+                    nullable: true
+                    type: string
+                  time:
+                    description: Time of the undo.
+                    type: string
+                required:
+                - by
+                - time
+                type: object
               violations:
                 description: 'The schema violations that block the request: the first 50.'
                 items:
@@ -660,8 +707,8 @@ spec:
             x-kubernetes-validations:
             - message: a review cannot be removed
               rule: '!has(oldSelf.reviews) || (has(self.reviews) && oldSelf.reviews.all(o, self.reviews.exists(n, n.reviewer == o.reviewer)))'
-            - message: the request is decided; its reviews stay as they are
-              rule: '!has(oldSelf.state) || !(oldSelf.state in [''Published'', ''Rejected'', ''Withdrawn'', ''Superseded'']) || !has(oldSelf.reviews) || (has(self.reviews) && self.reviews == oldSelf.reviews)'
+            - message: the request is decided; its reviews stay as they are, except for an Undo within its undo window
+              rule: '!has(oldSelf.state) || !(oldSelf.state in [''Published'', ''Rejected'', ''Withdrawn'', ''Superseded'']) || !has(oldSelf.reviews) || (has(self.reviews) && (self.reviews == oldSelf.reviews || (has(oldSelf.undoUntil) && !has(oldSelf.undone) && self.reviews.all(n, n.decision == ''Undo'' || n in oldSelf.reviews))))'
         required:
         - spec
         title: PublishRequest
@@ -670,11 +717,11 @@ spec:
         - message: reviews cannot be removed
           rule: '!has(oldSelf.status) || !has(oldSelf.status.reviews) || (has(self.status) && has(self.status.reviews))'
         - message: nobody reviews their own request; somebody else must approve it
-          rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.requestedBy) || self.status.reviews.all(r, r.reviewer != self.spec.requestedBy.username || r.decision in [''Withdraw'', ''Publish''])'
+          rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.requestedBy) || self.status.reviews.all(r, r.reviewer != self.spec.requestedBy.username || r.decision in [''Withdraw'', ''Publish'', ''Undo''])'
         - message: only the requester withdraws a request
           rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.requestedBy) || self.status.reviews.all(r, r.decision != ''Withdraw'' || r.reviewer == self.spec.requestedBy.username)'
         - message: nobody reviews a request that was made on their own behalf
-          rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.onBehalfOf) || self.status.reviews.all(r, r.decision in [''Withdraw'', ''Publish''] || !(r.reviewer in self.spec.onBehalfOf))'
+          rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.onBehalfOf) || self.status.reviews.all(r, r.decision in [''Withdraw'', ''Publish'', ''Undo''] || !(r.reviewer in self.spec.onBehalfOf))'
     served: true
     storage: true
     subresources:

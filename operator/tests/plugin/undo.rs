@@ -65,7 +65,7 @@ async fn one_person_undoes_what_was_approved_with_an_undo_window() {
     assert_shows(&answer(&format!("undo {first}")), 3, &["limit has changed since"]);
     let undone = answer(&format!("undo {second} --context bob -m 'too high'"));
     assert_shows(&undone, 0, &["-2\r\n+1", "undone by user:bob", "too high"]);
-    assert_eq!(run("kubectl confman get payments/limit").0, "1\n");
+    assert_eq!(run("kubectl confman get payments/limit").0, "1");
     assert_shows(&answer(&format!("undo {second}")), 3, &["undone already"]);
     eventually("there is an Event", async || {
         let (events, _) = run("kubectl --context admin get events --field-selector reason=Undone");
