@@ -6,6 +6,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::json::{self, Members as _};
+use super::terms::Terms;
 
 /// One line.
 pub(super) enum Line {
@@ -65,6 +66,7 @@ pub(super) struct Workflow {
     /// How many keys its change set changes, and which of them this event publishes.
     pub(super) set_size: Option<u64>,
     pub(super) set_position: Option<u64>,
+    pub(super) terms: Option<Terms>,
 }
 
 impl Line {
@@ -114,6 +116,11 @@ impl Position {
 }
 
 impl Event {
+    /// Its time; none if that is malformed.
+    pub(super) fn time(&self) -> Option<jiff::Timestamp> {
+        self.place.time.as_ref()?.parse().ok()
+    }
+
     fn read(mut line: Value) -> Result<Self, String> {
         let place = Position::read(&line)?;
         if place.time.is_none() {
@@ -167,6 +174,7 @@ impl Workflow {
             contributors: workflow.texts("contributors")?,
             set_size: workflow.optional_number("setSize")?,
             set_position: workflow.optional_number("setPosition")?,
+            terms: workflow.member("terms").map(Terms::read).transpose()?,
         })
     }
 }

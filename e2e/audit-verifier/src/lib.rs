@@ -5,6 +5,8 @@ mod chain;
 mod event;
 mod json;
 mod rules;
+mod terms;
+mod undo;
 
 use std::io::{self, BufRead, Read as _};
 

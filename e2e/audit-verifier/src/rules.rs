@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::json;
 
 use super::event::{Event, Workflow, hash};
+use super::undo::Undos;
 
 /// What the events so far say.
 #[derive(Default)]
@@ -19,6 +20,7 @@ pub(super) struct Rules {
     requests: BTreeMap<String, Request>,
     /// The change set whose keys are being published.
     set: Option<PublishedSet>,
+    undos: Undos,
     pub(super) judged: u64,
     pub(super) unreviewed: u64,
     pub(super) unjudged: u64,
@@ -60,12 +62,16 @@ impl Rules {
 
     pub(super) fn hidden(&mut self) {
         self.has_hidden = true;
+        self.undos.hidden();
         self.set = None;
     }
 
     /// The change set that the events so far end in the middle of.
     pub(super) fn unfinished(&self) -> Option<&str> {
-        self.set.as_ref().map(|set| set.request_id.as_str())
+        self.set
+            .as_ref()
+            .map(|set| set.request_id.as_str())
+            .or(self.undos.unfinished())
     }
 
     /// Takes the next event and says which rules it breaks.
@@ -78,12 +84,14 @@ impl Rules {
         if let Some(set) = self.set.take_if(|set| !goes_on(set)) {
             wrong.push(format!("follows only a part of change set {}", set.request_id));
         }
+        self.undos.check_whole(event, &mut wrong);
         match (event.action.as_str(), &event.workflow) {
             ("request.submitted", Some(workflow)) => self.submitted(event, workflow, &mut wrong),
             ("request.approved", Some(workflow)) => self.approved(event, workflow, &mut wrong),
             ("request.rejected" | "request.withdrawn" | "request.superseded", Some(workflow)) => {
                 self.ended(event, workflow, &mut wrong);
             }
+            (_, Some(workflow)) if Undos::is_undo(event) => self.undone(event, workflow, &mut wrong),
             (action, None) if action.starts_with("request.") || action == "config.published" => {
                 wrong.push("belongs to no request".to_owned());
             }
@@ -179,9 +187,25 @@ impl Rules {
         }
     }
 
+    fn undone(&mut self, event: &Event, workflow: &Workflow, wrong: &mut Vec<String>) {
+        let is_known = self.undos.restored(event, workflow, wrong);
+        // An export of a namespace shows all of its events. A filter may hide the publication, or other keys of the undo.
+        if self.filtered {
+            self.undos.hidden();
+            self.unjudged += u64::from(!is_known);
+        } else if !is_known {
+            wrong.push(format!("undoes what request {} has no undo for", workflow.request_id));
+        }
+    }
+
     /// What a request asked for was done.
     fn took_effect(&mut self, event: &Event, workflow: &Workflow, wrong: &mut Vec<String>) {
         let mut content = self.content_digest(event, workflow);
+        self.undos.published(event, workflow);
+        let publish_at = workflow.terms.as_ref().and_then(|terms| terms.publish_at);
+        if event.time() < publish_at {
+            wrong.push("was published before its publishAt".to_owned());
+        }
         if let Some(size) = workflow.set_size {
             let mut set = self.set.take().unwrap_or_else(|| PublishedSet {
                 request_id: workflow.request_id.clone(),
@@ -198,6 +222,9 @@ impl Rules {
                 return;
             }
             content = set.is_whole.then(|| hash(&json!({ "changes": set.contents })));
+        }
+        if let Some(terms) = &workflow.terms {
+            content = content.map(|content| hash(&terms.around(&content)));
         }
         if content.is_some_and(|content| content != workflow.digest) {
             wrong.push("put something into force that is not what was approved".to_owned());

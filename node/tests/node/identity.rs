@@ -44,10 +44,18 @@ impl Tokens {
 
     /// The API of the first node, called with a token of `subject`.
     pub(crate) fn api(&self, cluster: &Cluster, subject: &str) -> Api {
-        self.api_with(cluster, json!({"sub": subject}))
+        self.api_of(cluster, 0, subject)
     }
 
-    fn api_with(&self, cluster: &Cluster, mut claims: Value) -> Api {
+    pub(crate) fn api_of(&self, cluster: &Cluster, node: u8, subject: &str) -> Api {
+        cluster.api(node).with_token(&self.token(json!({"sub": subject})))
+    }
+
+    fn api_with(&self, cluster: &Cluster, claims: Value) -> Api {
+        cluster.api(0).with_token(&self.token(claims))
+    }
+
+    fn token(&self, mut claims: Value) -> String {
         let seconds = now().as_millis() / 1000;
         let header = json!({"alg": "EdDSA", "kid": "k"});
         claims["iss"] = json!(ISSUER);
@@ -56,13 +64,17 @@ impl Tokens {
         let part = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
         let signed = format!("{}.{}", part(&header), part(&claims));
         let signature = URL_SAFE_NO_PAD.encode(self.0.sign(signed.as_bytes()).to_bytes());
-        cluster.api(0).with_token(&format!("{signed}.{signature}"))
+        format!("{signed}.{signature}")
     }
 }
 
 /// A cluster whose root admins, Ada and Bob, log in with tokens.
 pub(crate) async fn cluster(tokens: &Tokens) -> Cluster {
-    let cluster = Cluster::start(Settings::nodes(1));
+    cluster_of(tokens, Settings::nodes(1)).await
+}
+
+pub(crate) async fn cluster_of(tokens: &Tokens, settings: Settings) -> Cluster {
+    let cluster = Cluster::start(settings);
     let admins = ["user:corp/ada", "user:corp/bob"].map(|subject| Principal::parse(subject).expect("a subject"));
     let ready = cluster.ready(|body| {
         body.identity.issuers = vec![tokens.issuer()];

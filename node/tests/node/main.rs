@@ -49,6 +49,7 @@ mod streams;
 mod tokens;
 mod trust;
 mod typed_client;
+mod undo;
 mod upgrades;
 mod values;
 mod views;

@@ -1,5 +1,6 @@
 //! What a cluster exports after any history convinces the second verifier; what was altered, or breaks a rule, does not.
 
+mod undo;
 mod workflows;
 
 use confman_api::audit::{AuditBegin, AuditEnd, AuditLine};

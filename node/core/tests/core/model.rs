@@ -6,6 +6,7 @@
 
 mod act;
 mod heard;
+mod time;
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};

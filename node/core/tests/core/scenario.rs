@@ -89,7 +89,7 @@ impl Play {
         let options: Vec<String> = options
             .into_iter()
             .map(|option| match option.split_once('=') {
-                Some(("again", name)) => format!("again={}", self.id(name)),
+                Some((option @ ("again" | "digest-of"), name)) => format!("{option}={}", self.id(name)),
                 Some(_) | None => option.to_owned(),
             })
             .collect();

@@ -6,10 +6,10 @@ use confman_core::namespace::HistoryRetention;
 use confman_core::principal::Principal;
 use confman_core::proposal::{
     AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DeclareNamespace, DeleteDraft, DeleteEntry,
-    DeleteNamespace, DescribeEntry, GovernCluster, IssueApiKey, NoteRotation, OpenRequest, Precondition, PutDraft,
-    PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecoverCluster, RegisterStampKey, ReleaseNamespace,
-    RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry, SetIdentity, SubmitRequest, WithdrawCause,
-    WithdrawRequest,
+    DeleteNamespace, DescribeEntry, FailedRollout, GovernCluster, IssueApiKey, NoteRotation, OpenRequest, Precondition,
+    PublishHeld, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecoverCluster,
+    RegisterStampKey, ReleaseNamespace, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry,
+    SetIdentity, SubmitRequest, UndoRollout, WithdrawCause, WithdrawRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, RequesterStatement, StampKeyStatement};
@@ -17,9 +17,9 @@ use confman_core::verdict::Verdict;
 use confman_core::webhook::DeliveryResult;
 
 use super::{
-    actor, api_key, change_set_spec, claim, cluster_id, delegations, digest, identity, initialise, key, meta, path,
-    put, request_id, review, review_request, settings, signed, spec, stamp_key, stamped_user, text_value, time,
-    verdict,
+    actor, api_key, change_set_spec, claim, cluster_id, delegations, digest, frozen_settings, identity, initialise,
+    key, meta, path, put, request_id, review, review_request, settings, signed, spec, stamp_key, stamped_user, terms,
+    text_value, time, verdict,
 };
 
 /// A file name and a sample of every command.
@@ -84,7 +84,37 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(key_commands());
     commands.extend(governing_commands());
     commands.extend(own_commands());
+    commands.extend(undo_and_time_commands());
     commands
+}
+
+fn undo_and_time_commands() -> Vec<(&'static str, Command)> {
+    let frozen = DeclareNamespace {
+        settings: frozen_settings(),
+        ..declare_namespace()
+    };
+    let mut scheduled = submit_request();
+    scheduled.spec.terms = terms();
+    let held = PublishHeld {
+        request_id: request_id("request-1"),
+        verdict: Some(verdict()),
+    };
+    let failed = UndoRollout {
+        request_id: request_id("request-1"),
+        rollout: FailedRollout {
+            namespace: path("/teams/payments"),
+            digest: digest(3),
+            cause: "the canary crashes".to_owned(),
+        },
+        verdict: Some(verdict()),
+    };
+    vec![
+        ("declare-frozen", Command::DeclareNamespace(frozen)),
+        ("submit-with-terms", Command::SubmitRequest(scheduled)),
+        ("publish-held", Command::PublishHeld(held)),
+        ("undo-request", Command::UndoRequest(review_request(Decision::Undo))),
+        ("undo-rollout", Command::UndoRollout(failed)),
+    ]
 }
 
 fn declare_namespace() -> DeclareNamespace {

@@ -15,18 +15,18 @@ use confman_core::digest::Digest;
 use confman_core::entry::{Draft, EntryMeta, Version};
 use confman_core::idempotency::{Idempotency, IdempotencyRecord};
 use confman_core::identity::Identity;
-use confman_core::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
+use confman_core::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, Period, RequestId, Timestamp};
 use confman_core::loosening::Loosening;
 use confman_core::namespace::{
-    Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode,
-    SchemaBinding, SchemaReference, Workflow,
+    Channels, Claim, ConfigNamespace, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode,
+    RollbackMode, SchemaBinding, SchemaReference, Workflow,
 };
 use confman_core::outcome::Outcome;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, InitialiseCluster, Precondition, Proposal, PutEntry, Review, ReviewRequest};
 use confman_core::publish_request::{
     Decision, GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec,
-    RequestState, SettingsChange, Step, StepKind, Subject, Terms,
+    RequestState, SettingsChange, Step, StepKind, Subject, Terms, Undone,
 };
 use confman_core::schema::KeyRules;
 use confman_core::stamp::{ReviewStatement, Signed, StampedUser};
@@ -217,6 +217,61 @@ pub fn change_set_request() -> PublishRequest {
         ],
         ..request("request-3", RequestState::Published, 20)
     }
+}
+
+fn terms() -> Terms {
+    Terms {
+        undo_window: Some(Period::from_secs(5400)),
+        auto_undo: true,
+        publish_at: Some(time(9)),
+    }
+}
+
+/// A scheduled request that was undone.
+pub fn undone_request() -> PublishRequest {
+    PublishRequest {
+        subject: Subject::Key(RequestSpec {
+            terms: terms(),
+            ..spec()
+        }),
+        terms: terms(),
+        is_held: true,
+        undone: Some(Box::new(Undone {
+            by: Principal::user("ada"),
+            at: time(10),
+            position: position(30),
+            comment: Some("too slow".to_owned()),
+        })),
+        ..request("request-4", RequestState::Published, 20)
+    }
+}
+
+/// An event of [`undone_request`].
+pub fn undo_event() -> AuditEvent {
+    let event = audit_event("/teams/payments", 30, 0);
+    AuditEvent {
+        action: AuditAction::ConfigRolledBack,
+        workflow: event.workflow.map(|workflow| AuditWorkflow {
+            terms: terms(),
+            ..workflow
+        }),
+        ..event
+    }
+}
+
+fn frozen_settings() -> NamespaceSettings {
+    let mut settings = settings();
+    settings.governance.freeze = Some(Freeze {
+        from: Some(time(9)),
+        until: Some(time(10)),
+        reason: Some("Black Friday".to_owned()),
+    });
+    settings.governance.workflow = Some(Workflow {
+        default_undo_window: Some(Period::from_secs(600)),
+        max_undo_window: Some(Period::ZERO),
+        ..Workflow::REVIEWED
+    });
+    settings
 }
 
 pub fn version(namespace: &str, name: &str, number: u64, value: &str) -> Version {

@@ -35,7 +35,7 @@ use confman_store_samples::commands::commands;
 use confman_store_samples::{
     api_key, audit_event, change_set_request, cluster_id, delegations, delivery, draft, governance_request,
     idempotency, identity, key, meta, namespace, path, position, proposal, put, request, request_id, schema, stamp_key,
-    time, version,
+    time, undo_event, undone_request, version,
 };
 use openraft::EntryPayload;
 use openraft::raft::StreamAppendError;
@@ -395,6 +395,8 @@ fn check_rows_beside_versions(golden: &mut Golden) {
     }
     golden.check("by-group", &by_group);
     golden.check("change-set", &change_set_request());
+    golden.check("undone", &undone_request());
+    golden.check("undo", &undo_event());
     golden.check("", &audit_event("/teams/payments", 21, 1));
     golden.check("with-policy", &event_with_policy());
     golden.check(

@@ -390,6 +390,9 @@ impl<'a> Step<'a> {
         if let Some(other) = self.option("digest") {
             statement.digest = Digest::of(other.as_bytes());
         }
+        if let Some(other) = self.option("digest-of") {
+            statement.digest = world.request(other).expect("a request").digest;
+        }
         statement.comment = self.option("saying").map(str::to_owned);
         let mut command = if over_http {
             reviewing_over_http(self.target, caller(self.who), &statement)

@@ -1,0 +1,35 @@
+//! What a request's reviewers approve besides its values.
+
+use jiff::{SignedDuration, Span, SpanRelativeTo, Timestamp};
+use serde_json::{Value, json};
+
+use super::json::Members as _;
+
+/// The `terms` of an event.
+#[derive(Clone, PartialEq)]
+pub(super) struct Terms {
+    pub(super) undo_window: Option<SignedDuration>,
+    pub(super) auto_undo: bool,
+    pub(super) publish_at: Option<Timestamp>,
+    /// As written, since the digest covers that.
+    written: Value,
+}
+
+impl Terms {
+    pub(super) fn read(terms: &Value) -> Result<Self, String> {
+        let duration = |text: String| text.parse::<Span>()?.to_duration(SpanRelativeTo::days_are_24_hours());
+        let undo_window = terms.optional_text("undoWindow")?.map(duration).transpose();
+        let publish_at = terms.optional_text("publishAt")?.map(|text| text.parse()).transpose();
+        Ok(Self {
+            undo_window: undo_window.map_err(|_| "has an undoWindow that is no duration")?,
+            auto_undo: terms.member("autoUndo") == Some(&Value::Bool(true)),
+            publish_at: publish_at.map_err(|_| "has a publishAt that is no time")?,
+            written: terms.clone(),
+        })
+    }
+
+    /// What the digest of a request with these terms hashes.
+    pub(super) fn around(&self, content: &str) -> Value {
+        json!({"content": content, "terms": self.written})
+    }
+}
