@@ -68,6 +68,11 @@ lifecycle: prepare build ## Upgrade from the last release, lose the leader, a vo
 	@released=$$(e2e/scripts/released); $(STEP) "the life of a cluster on real pods" env CONFMAN_RELEASED="$$released" \
 	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture
 
+.PHONY: rollouts
+rollouts: prepare build ## Roll good and bad values out to real pods while the operator is killed and more is published
+	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
+	@$(STEP) "rollouts on real pods" cargo test --workspace --locked --test e2e -- rollouts:: --ignored --nocapture
+
 .PHONY: proofs
 proofs: prepare ## Play a million random workflows, or WORKFLOWS of them, and every order of six commands (release build)
 	@$(STEP) "workflows, judged by their audit export" env CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \

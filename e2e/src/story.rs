@@ -13,6 +13,8 @@ mod plugin;
 mod publish;
 mod reading;
 mod readme;
+mod rollout;
+mod rollout_variants;
 pub mod shell;
 mod teams;
 
@@ -32,6 +34,7 @@ pub use govern::loosen;
 pub use lifecycle::LIFECYCLE;
 pub use measure::{measure_approval_to_read, median};
 pub use readme::quick_start;
+pub use rollout_variants::ROLLOUTS;
 
 /// What the story declares, and whoever tries Confman.
 const SAMPLES: &str = "manifests/samples/";
@@ -161,6 +164,7 @@ const READER_LOGS: &str = "kubectl -n confman-demo logs reader --tail=20";
 const PODS: &str = "kubectl get pods -A -o wide";
 const EVENTS: &str = "kubectl get events -A --sort-by=.lastTimestamp";
 const CONFIG_SETS: &str = "kubectl -n confman-demo get configsets -o yaml";
+const ROLLOUT_STATUS: &str = "kubectl -n confman-demo get confignamespace checkout -o jsonpath={.status}";
 const REQUESTS: &str = "kubectl -n confman-demo get publishrequests -o yaml";
 
 /// The story, in order. The Kubernetes itself comes up before it.
@@ -242,6 +246,12 @@ pub const STORY: &[Step] = &[
         why: "One event for each step, chained by hashes, which are computed anew on this machine.",
         run: people::audit,
         look_at: &[REQUESTS, CLUSTER_STATUS, OPERATOR_LOGS, NODE_LOGS],
+    },
+    Step {
+        title: "An approved value crashes the canary, and is undone with nobody acting",
+        why: "bob approves the change together with its undo. The main Deployment keeps the old values until the canary has passed.",
+        run: rollout::crash_the_canary,
+        look_at: &[ROLLOUT_STATUS, CONFIG_SETS, OPERATOR_LOGS, PODS],
     },
 ];
 

@@ -15,6 +15,7 @@
     - confman-cluster-governance
     - confman-stamp-keys
     - confman-login
+    - confman-rollout
   verbs: [get]
 - apiGroups: [admissionregistration.k8s.io]
   resources: [mutatingwebhookconfigurations]

@@ -135,6 +135,24 @@ rules:
     resources: [configmaps]
     verbs: [get, list, watch, create, update, delete]
 ---
+# What a team binds to the operator where rollouts restart its workloads. The policy confman-rollout limits the writes.
+#   kubectl -n NAMESPACE create rolebinding confman-rollout --clusterrole=confman-rollout \
+#     --serviceaccount={{ .Release.Namespace }}:confman-operator
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: confman-rollout
+  labels:
+    {{- include "confman.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [apps]
+    resources: [deployments, statefulsets, daemonsets]
+    verbs: [get, patch]
+  # A StatefulSet never replaces a pod that does not become ready, so an undo has to delete it.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list, delete]
+---
 # What a team binds to the operator where its webhooks have their Secrets. Only those labelled confman.io/use=webhook are used; a
 # team that wants it narrower binds a Role of its own with resourceNames:
 #   kubectl -n NAMESPACE create rolebinding confman-secret-reader --clusterrole=confman-secret-reader \

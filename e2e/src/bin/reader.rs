@@ -19,6 +19,12 @@ enum Arguments {
         /// What to read.
         url: String,
     },
+    /// Stands for a service that is configured by `envFrom`: prints `WORKERS` and runs, or exits if there are too many.
+    Work {
+        /// The most workers that it starts with.
+        #[arg(long, default_value_t = 100)]
+        most: u32,
+    },
 }
 
 /// Pause between two reads.
@@ -30,13 +36,20 @@ const REPORT: Duration = Duration::from_secs(1);
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<()> {
-    let api_key = std::env::var("CONFMAN_API_KEY").context("CONFMAN_API_KEY is not set")?;
+    let api_key = || std::env::var("CONFMAN_API_KEY").context("CONFMAN_API_KEY is not set");
     match Arguments::parse() {
         Arguments::Get { url } => {
-            print(&read(&url, api_key.trim(), "application/json").await?);
+            print(&read(&url, api_key()?.trim(), "application/json").await?);
             Ok(())
         }
-        Arguments::Loop { url } => read_for_ever(&url, api_key.trim()).await,
+        Arguments::Loop { url } => read_for_ever(&url, api_key()?.trim()).await,
+        Arguments::Work { most } => {
+            let workers = std::env::var("WORKERS").map_or(Ok(1), |text| text.parse::<u32>());
+            let workers = workers.context("WORKERS is no number")?;
+            anyhow::ensure!(workers <= most, "WORKERS is {workers}, the limit is {most}");
+            print(&format!("workers={workers}"));
+            std::future::pending().await
+        }
     }
 }
 

@@ -125,6 +125,11 @@ impl Drop for Process {
 
 /// The memory of every process whose command line begins with `command` and whose control group names `group`.
 pub fn memory_of(command: &str, group: &str) -> anyhow::Result<Vec<Resident>> {
+    Ok(ids_of(command, group)?.into_iter().map(Resident::of).collect())
+}
+
+/// The ids of those processes.
+pub fn ids_of(command: &str, group: &str) -> anyhow::Result<Vec<u32>> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir("/proc").context("list the processes")? {
         let entry = entry.context("list the processes")?;
@@ -134,7 +139,7 @@ pub fn memory_of(command: &str, group: &str) -> anyhow::Result<Vec<Resident>> {
         // A process that ends meanwhile has neither.
         let read = |file: &str| std::fs::read_to_string(entry.path().join(file)).unwrap_or_default();
         if read("cmdline").replace('\0', " ").starts_with(command) && read("cgroup").contains(group) {
-            found.push(Resident::of(id));
+            found.push(id);
         }
     }
     Ok(found)

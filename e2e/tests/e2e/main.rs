@@ -6,5 +6,6 @@ mod examples;
 mod gitops;
 mod kube;
 mod lifecycle;
+mod rollouts;
 mod service_accounts;
 mod story;

@@ -17,6 +17,7 @@ use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
 use self::model::Stage;
+use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;
@@ -51,7 +52,7 @@ pub async fn control(
     let waiting = move |namespace: ConfigNamespace| {
         watches::references(&sets.state_filter(|set| {
             set.is_for(namespace.metadata.namespace.as_ref(), &namespace.name_any())
-                && backoffs.count(&set.uid().unwrap_or_default()) > 0
+                && (set.status.is_delivering || backoffs.count(&set.uid().unwrap_or_default()) > 0)
         }))
     };
     // Either of two that list one key reports it.
@@ -95,10 +96,11 @@ async fn reconcile_one(seen: &ConfigSetSummary, context: &Context) -> Result<boo
     };
     let plan = plan::plan(&observed);
     let published = execute::execute(&plan, &observed, courier.as_ref(), context).await?;
-    let (old, new) = (
+    let (old, mut new) = (
         observed.set.status.as_ref(),
         status::status(&observed, &plan, published, &conditions::now()),
     );
+    delivery::add_to_set(&mut new, (&observed.set, observed.current.as_ref()), context).await?;
     let api = context.api::<ConfigSetSummary>(&seen.namespace().unwrap_or_default());
     patch::status(&api, seen, old, &new).await?;
     if let Some(happened) = status::event(old, &new) {

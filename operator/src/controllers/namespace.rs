@@ -137,6 +137,9 @@ async fn reconcile_one(object: &ConfigNamespace, context: &Context) -> Result<Ne
     if let Some(error) = failed {
         return Err(error);
     }
+    if let Some(soon) = mirror.projected.again {
+        return Ok(Next::Later(Action::requeue(soon.min(again))));
+    }
     let is_waiting = matches!(
         (&plan, &done),
         (Plan::Wait(..) | Plan::Stall(..), _) | (_, Done::Refused(..) | Done::Pending(_))

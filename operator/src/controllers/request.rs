@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 use self::model::Plan;
 use self::observe::Looked;
 pub(crate) use self::requeue::AGAIN;
+use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
 use crate::names::Names;
 use crate::runtime::caches::request_summary::RequestSummary;
@@ -47,14 +48,14 @@ pub async fn control(
     stop: CancellationToken,
 ) {
     let (known, news) = (controller.store(), context.news.clone());
-    // A namespace that is declared, or declared anew, wakes what waits for it.
+    // A namespace that is declared, or declared anew, wakes what waits for it. Any change wakes what its rollouts deliver.
     let of_namespace = move |config_namespace: ConfigNamespace| {
-        if !news.is_news(&config_namespace) {
-            return Vec::new();
-        }
+        let is_news = news.is_news(&config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
         let waits = move |seen: &RequestSummary| {
-            seen.namespace() == namespace && seen.spec.namespace_ref.name == name && !seen.is_final()
+            (seen.status.is_delivering || (is_news && !seen.is_final()))
+                && seen.namespace() == namespace
+                && seen.spec.namespace_ref.name == name
         };
         watches::references(&known.state_filter(waits))
     };
@@ -128,7 +129,7 @@ enum Next {
 
 /// The next action, if neither the object nor the cluster's view of it has changed since the one was made to show the other.
 async fn settled(seen: &RequestSummary, uid: &str, context: &Context) -> Option<Action> {
-    if !context.settled.is_unchanged(uid, seen.resource_version().as_deref()) {
+    if seen.status.is_delivering || !context.settled.is_unchanged(uid, seen.resource_version().as_deref()) {
         return None;
     }
     if seen.is_final() && seen.undo_until().is_none() {
@@ -165,7 +166,9 @@ async fn reconcile_one(seen: &RequestSummary, context: &Context) -> Result<Next,
     }
     let done = done?;
     let mut shown_at = None;
-    if let Some(status) = status::status(&observed, &plan, &done, &now) {
+    if let Some(mut status) = status::status(&observed, &plan, &done, &now) {
+        let request = (&observed.object, done.request.as_ref());
+        delivery::add_to_request(&mut status, request, courier.as_ref(), context).await?;
         shown_at = status::write(seen, read.clone(), (old, &status), context).await?;
         for happened in events::events(&old.cloned().unwrap_or_default(), &status) {
             context.tell(&observed.object, happened).await;

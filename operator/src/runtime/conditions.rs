@@ -1,7 +1,9 @@
 //! Conditions by the Kubernetes API conventions: the time moves only when the status does.
 
+use confman_crds::DELIVERED;
 use confman_translate::text::cut;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use serde::{Deserialize, Deserializer};
 
 /// Longest message that is written; Kubernetes takes 32 KiB.
 const MAX_MESSAGE_BYTES: usize = 4096;
@@ -80,6 +82,24 @@ pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
     conditions
         .iter()
         .any(|condition| condition.type_ == type_ && condition.status == "True")
+}
+
+/// Whether no rollout changes a `Delivered` condition with this reason any more.
+pub(crate) fn is_final_delivery(reason: &str) -> bool {
+    matches!(reason, "Delivered" | "Undone")
+}
+
+/// Reads a list of conditions as whether it has a `Delivered` that a rollout may still change.
+pub(crate) fn is_delivering<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
+    #[derive(Deserialize)]
+    struct Summary {
+        r#type: String,
+        reason: String,
+    }
+    let conditions = Vec::<Summary>::deserialize(deserializer)?;
+    Ok(conditions
+        .iter()
+        .any(|found| found.r#type == DELIVERED && !is_final_delivery(&found.reason)))
 }
 
 /// Now, in whole seconds, as Kubernetes stores it.

@@ -251,6 +251,8 @@ impl Context {
 pub const CLUSTER_HOST: &str = "confman-cluster-host";
 /// `ClusterRole` for where published values are projected to, and schemas are read from.
 pub const PROJECTOR: &str = "confman-projector";
+/// `ClusterRole` for where rollouts restart workloads.
+pub const ROLLOUT: &str = "confman-rollout";
 /// `ClusterRole` for where the Secrets of webhooks are.
 pub const SECRET_READER: &str = "confman-secret-reader";
 

@@ -8,7 +8,7 @@ mod triggers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman_crds::ConfigNamespace;
+use confman_crds::{ConfigNamespace, PROJECTION_OF};
 use futures::StreamExt as _;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::core::PartialObjectMeta;
@@ -96,14 +96,19 @@ async fn follow_config_maps(namespace: &str, known: &Stores, bells: &Bells, clie
     let mut touched = std::pin::pin!(touched);
     while let Some(map) = touched.next().await {
         let map = match map {
-            Ok(map) => map.name_any(),
+            Ok(map) => map,
             Err(error) => {
                 tracing::debug!(%error, namespace, "ConfigMaps cannot be watched now");
                 continue;
             }
         };
         let is_of = |object: &ConfigNamespace| {
-            object.namespace().as_deref() == Some(namespace) && config_maps(object).any(|name| name == map)
+            let stages = object.status.iter().flat_map(|status| &status.rollouts);
+            let stages = stages.flat_map(|rollout| &rollout.stages);
+            let mut names = config_maps(object).chain(stages.map(|stage| stage.config_map_name.as_str()));
+            let is_annotated = map.annotations().get(PROJECTION_OF) == object.metadata.name.as_ref();
+            object.namespace().as_deref() == Some(namespace)
+                && (is_annotated || names.any(|name| name == map.name_any()))
         };
         bells.for_namespaces(&known.namespaces.state_filter(is_of));
     }

@@ -22,6 +22,7 @@ mod renewal;
 mod requests;
 mod restart;
 mod rights;
+mod rollouts;
 mod schemas;
 mod secured;
 mod trust;

@@ -5,7 +5,7 @@ use std::path::Path;
 use confman_operator_testing::api::ApiExt as _;
 use k8s_openapi::api::rbac::v1::{ClusterRole, Role, RoleBinding};
 use kube::api::{DynamicObject, Patch, PatchParams};
-use kube::core::{ApiResource, GroupVersionKind};
+use kube::core::{ApiResource, GroupVersionKind, TypeMeta};
 use kube::{Api, Client, Config, ResourceExt as _};
 use serde::Deserialize as _;
 use serde_json::json;
@@ -15,18 +15,32 @@ const OPERATOR: &str = "confman-operator";
 const HOST: &str = "confman-cluster-host";
 /// What teams let it do where the Secrets of their webhooks are.
 pub(crate) const READER: &str = "confman-secret-reader";
+/// What they let it do where it restarts their workloads, and the policy that limits it.
+pub(crate) const ROLLOUT: &str = "confman-rollout";
 /// Where the manifest puts the operator.
 const INSTALLED: &str = "confman-system";
 
 /// Applies the operator's account and roles for `namespace` in the place of `confman-system`.
 pub(crate) async fn install(client: &Client, namespace: &str) {
+    apply(client, namespace, |object, types| {
+        let is_right = types.api_version.starts_with("rbac.") || types.kind == "ServiceAccount";
+        is_right && [OPERATOR, HOST, READER, ROLLOUT].contains(&object.name_any().as_str())
+    })
+    .await;
+}
+
+/// Applies the policy for rollouts to the operator of `namespace`. There is one such policy, so only one test may.
+pub(crate) async fn limit_rollouts(client: &Client, namespace: &str) {
+    apply(client, namespace, |object, _| object.name_any() == ROLLOUT).await;
+}
+
+async fn apply(client: &Client, namespace: &str, is_wanted: impl Fn(&DynamicObject, &TypeMeta) -> bool) {
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");
     let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
     for document in serde_yaml::Deserializer::from_str(&text.replace(INSTALLED, namespace)) {
         let mut object = DynamicObject::deserialize(document).expect("an object");
         let types = object.types.clone().expect("it has a kind");
-        let is_right = types.api_version.starts_with("rbac.") || types.kind == "ServiceAccount";
-        if !is_right || ![OPERATOR, HOST, READER].contains(&object.name_any().as_str()) {
+        if !is_wanted(&object, &types) {
             continue;
         }
         let kind = GroupVersionKind::try_from(&types).expect("it has a group and a version");
@@ -107,7 +121,15 @@ fn the_programs_have_these_rights_and_no_others() {
     for document in serde_yaml::Deserializer::from_str(&text) {
         let object = DynamicObject::deserialize(document).expect("an object");
         let name = object.name_any();
-        let is_of_a_program = [OPERATOR, HOST, READER, "confman-projector", "confman-admission"].contains(&&*name);
+        let is_of_a_program = [
+            OPERATOR,
+            HOST,
+            READER,
+            ROLLOUT,
+            "confman-projector",
+            "confman-admission",
+        ]
+        .contains(&&*name);
         let rules = object.data["rules"].as_array().filter(|_| is_of_a_program);
         for rule in rules.into_iter().flatten() {
             let words = |field: &str| {

@@ -10,6 +10,7 @@ mod namespace;
 pub mod pending;
 pub mod projection;
 mod request;
+pub mod rollout;
 pub mod terms;
 pub mod text;
 mod webhook;

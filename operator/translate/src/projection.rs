@@ -2,8 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_api::namespace::SOAK_LABEL;
 use confman_api::projection::{ProjectionFormat, formats_label};
 use confman_crds::{DotenvDialect, Projection, ProjectionFormat as Format};
+
+use super::FieldError;
+use super::rollout::longest_soak;
 
 /// What the nodes call the format and dialect of `projection`.
 pub fn format(projection: &Projection) -> ProjectionFormat {
@@ -18,16 +22,16 @@ pub fn format(projection: &Projection) -> ProjectionFormat {
     }
 }
 
-/// The labels that tell the nodes which formats to warn about. Labels, because nodes and clients of version 0.1 refuse unknown
+/// The labels that tell the nodes which formats to warn about, and how long rollouts soak. Labels, because nodes and clients of version 0.1 refuse unknown
 /// settings.
-pub(crate) fn labels(projections: &[Projection]) -> BTreeMap<String, String> {
+pub(crate) fn labels(projections: &[Projection]) -> Result<BTreeMap<String, String>, FieldError> {
     let mut formats = BTreeMap::<_, BTreeSet<_>>::new();
     for projection in projections {
         let label = formats_label(projection.effective.unwrap_or(false));
         formats.entry(label).or_default().insert(format(projection).name());
     }
     let labels = formats.into_iter();
-    labels
-        .map(|(label, names)| (label.to_owned(), Vec::from_iter(names).join(",")))
-        .collect()
+    let labels = labels.map(|(label, names)| (label.to_owned(), Vec::from_iter(names).join(",")));
+    let soak = longest_soak(projections)?.map(|soak| (SOAK_LABEL.to_owned(), soak.to_string()));
+    Ok(labels.chain(soak).collect())
 }

@@ -2,7 +2,7 @@
 
 use confman_api::client::CourierClient;
 use confman_api::projection::{NamespaceStanding, PendingGovernance};
-use confman_crds::RefusedReview;
+use confman_crds::{DELIVERED, RefusedReview};
 use confman_translate as translate;
 use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -10,7 +10,7 @@ use kube::ResourceExt as _;
 
 use super::freeze;
 use super::model::{Done, Known, Observed};
-use super::projection::{self, PROJECTED};
+use super::projection::{self, PROJECTED, Projected};
 use super::webhook::{self, SECRET_NOT_READABLE, WEBHOOKS_READY};
 use crate::controllers::governance;
 use crate::error::Error;
@@ -19,7 +19,15 @@ use crate::runtime::context::Context;
 use crate::runtime::signing::Signing;
 
 /// Types of the conditions that are about it.
-pub(super) const CONDITIONS: [&str; 6] = [PROJECTED, SCHEMA_VALID, ROTATION_DUE, WEBHOOKS_READY, DELEGATED, FROZEN];
+pub(super) const CONDITIONS: [&str; 7] = [
+    PROJECTED,
+    DELIVERED,
+    SCHEMA_VALID,
+    ROTATION_DUE,
+    WEBHOOKS_READY,
+    DELEGATED,
+    FROZEN,
+];
 /// Types of those among them that are about what stays as it is while the cluster refuses the object.
 pub(super) const LEFT_ALONE: [&str; 1] = [WEBHOOKS_READY];
 const SCHEMA_VALID: &str = "SchemaValid";
@@ -36,8 +44,8 @@ pub(super) struct Mirror {
     pub standing: Option<NamespaceStanding>,
     /// The path is the object's only once others agree: until then it learns nothing of `standing` but what waits.
     pub is_adopting: bool,
-    /// None without projections.
-    pub projected: Option<Wanted>,
+    /// What came of the projections and their rollouts.
+    pub projected: Projected,
     /// None without webhooks.
     pub webhooks: Option<Wanted>,
     /// Reviews of looser governance that the cluster refuses.
@@ -138,7 +146,7 @@ impl Mirror {
 
     /// Whether a `ConfigMap` or a Secret must change first, which nobody watches.
     pub(super) fn lacks_something(&self) -> bool {
-        let mut told = [&self.projected, &self.webhooks].into_iter().flatten();
+        let mut told = [&self.projected.condition, &self.webhooks].into_iter().flatten();
         told.any(|condition| condition.status == "False")
     }
 
@@ -180,7 +188,10 @@ impl Mirror {
                            this object counts until spec.delegations of the ConfmanCluster allows it again";
             Wanted::new(DELEGATED, "False", "DelegationRemoved", message)
         });
-        let told = [&self.projected, &self.webhooks].into_iter().flatten().cloned();
+        let told = [&self.projected.condition, &self.projected.delivered, &self.webhooks]
+            .into_iter()
+            .flatten()
+            .cloned();
         told.chain(schema)
             .chain(rotation)
             .chain(undelegated)

@@ -162,8 +162,13 @@ pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespa
 pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, context: &Context) -> Result<(), Error> {
     let namespace = observed.object.namespace().unwrap_or_default();
     let api = context.api::<ConfigNamespace>(&namespace);
-    let old = observed.object.status.as_ref();
-    patch::status(&api, &observed.object, old, status).await
+    // Rollouts store their own progress, which is newer than what was observed.
+    let own = |status: &ConfigNamespaceStatus| ConfigNamespaceStatus {
+        rollouts: Vec::new(),
+        ..status.clone()
+    };
+    let old = observed.object.status.as_ref().map(own);
+    patch::status(&api, &observed.object, old.as_ref(), &own(status)).await
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use kube::Resource;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-use super::request_summary::{ReferenceSummary, seen_metadata};
+use super::request_summary::{ReferenceSummary, StatusSummary, seen_metadata};
 
 /// A `ConfigSet` without its values.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, Resource)]
@@ -21,6 +21,9 @@ pub struct ConfigSetSummary {
     pub metadata: ObjectMeta,
     #[serde(default, skip_serializing)]
     spec: Keys,
+    /// Where it stands.
+    #[serde(default, skip_serializing)]
+    pub status: StatusSummary,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]

@@ -13,6 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
 use self::whole::Whole;
+use crate::runtime::conditions;
 
 /// A `PublishRequest` as far as it matters before its turn.
 #[derive(Clone, Debug, Default, Serialize, Resource)]
@@ -91,6 +92,14 @@ pub struct StatusSummary {
     /// As in the status.
     #[serde(default)]
     pub recorded: Vec<StepSummary>,
+    /// Whether a rollout may still change its `Delivered` condition.
+    #[serde(
+        default,
+        skip_serializing,
+        rename = "conditions",
+        deserialize_with = "conditions::is_delivering"
+    )]
+    pub is_delivering: bool,
     /// As many as there are.
     #[serde(default, skip_serializing)]
     reviews: Vec<IgnoredAny>,

@@ -83,6 +83,23 @@ pub(super) fn plan(
     Ok(Write::Replace(Box::new(wanted), by_hand))
 }
 
+/// Digest of `files`.
+pub(super) fn digest(files: &Projection) -> String {
+    Digest::of_canonical(&(&files.data, &files.binary_data)).to_string()
+}
+
+/// The files that `map` holds.
+pub(super) fn files_of(map: &ConfigMap) -> Projection {
+    let binary = map.binary_data.iter().flatten();
+    Projection {
+        data: map.data.clone().unwrap_or_default(),
+        binary_data: binary
+            .map(|(name, bytes)| (name.clone(), STANDARD.encode(&bytes.0)))
+            .collect(),
+        ..Projection::default()
+    }
+}
+
 /// `present` with exactly the published files; labels and annotations of others stay.
 fn wanted(
     owner: &ConfigNamespace,
@@ -106,10 +123,9 @@ fn wanted(
     map.metadata.name = Some(name.to_owned());
     map.metadata.namespace = owner.namespace();
     map.labels_mut().insert(PROJECTION.to_owned(), "true".to_owned());
-    let digest = Digest::of_canonical(&(&files.data, &files.binary_data));
     map.annotations_mut().extend([
         (PROJECTION_OF.to_owned(), owner.name_any()),
-        (PROJECTION_DIGEST.to_owned(), digest.to_string()),
+        (PROJECTION_DIGEST.to_owned(), digest(files)),
     ]);
     let goes_with_owner = owner.spec.deletion_policy == Some(DeletionPolicy::Delete);
     map.metadata.owner_references = owner

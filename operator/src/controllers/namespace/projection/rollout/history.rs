@@ -1,0 +1,43 @@
+//! Questions about what was published between two log indexes.
+
+use confman_api::projection::Publication;
+
+use super::model::revision;
+
+/// The publications in a range of the log, oldest first.
+pub(super) struct History<'a>(Vec<&'a Publication>);
+
+impl<'a> History<'a> {
+    /// Those of `all` after the index `after`, up to and including `up_to`.
+    pub(super) fn between(all: &'a [Publication], after: i64, up_to: i64) -> Self {
+        let is_within = |found: &&Publication| after < revision(found.index) && revision(found.index) <= up_to;
+        Self(all.iter().filter(is_within).collect())
+    }
+
+    pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = &'a Publication> {
+        self.0.iter().copied()
+    }
+
+    /// Whether the range has both the change of `publication`'s request and its undo. `is_undone` would not do: it also
+    /// counts an undo after the range, which the content at its end does not reflect.
+    fn is_paired(&self, publication: &Publication) -> bool {
+        let is_other_half =
+            |other: &Publication| other.is_undo != publication.is_undo && other.request_id == publication.request_id;
+        publication.request_id.is_some() && self.iter().any(is_other_half)
+    }
+
+    /// The changes that are not undone within the range.
+    pub(super) fn changes(&self) -> impl DoubleEndedIterator<Item = &'a Publication> {
+        self.iter().filter(|found| !found.is_undo && !self.is_paired(found))
+    }
+
+    /// Whether the range has undos, and nothing new.
+    pub(super) fn only_undoes(&self) -> bool {
+        !self.0.is_empty() && self.changes().next().is_none()
+    }
+
+    /// Whether it undoes a change from before the range.
+    pub(super) fn undoes_earlier_change(&self) -> bool {
+        self.iter().any(|found| found.is_undo && !self.is_paired(found))
+    }
+}

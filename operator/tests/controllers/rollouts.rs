@@ -1,0 +1,167 @@
+//! What the API server lets a rollout do to workloads. No pods run here: `make rollouts` has real ones.
+
+use confman_crds::{PublishRequest, ROLLOUT_OPT_IN, ROLLOUT_RESTART};
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::kubernetes;
+use confman_operator_testing::wait::{ensure, eventually};
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::core::v1::{ConfigMap, Pod};
+use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, Patch, PatchParams};
+use kube::{Api, Client};
+use serde_json::{Value, json};
+
+use crate::rights::{self, ROLLOUT};
+use crate::world::World;
+
+fn pod_spec(config_map: &str) -> Value {
+    json!({"containers": [{"name": "app", "image": "app", "envFrom": [{"configMapRef": {"name": config_map}}]}]})
+}
+
+fn workloads(client: &Client, namespace: &str, kind: &str) -> Api<DynamicObject> {
+    let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("apps", "v1", kind));
+    Api::namespaced_with(client.clone(), namespace, &resource)
+}
+
+/// Applies a workload that uses the `ConfigMap` of its name, as a GitOps tool does. Gives its generation.
+async fn sync(client: &Client, (namespace, kind, name): (&str, &str, &str), annotations: Value) -> Option<i64> {
+    let labels = json!({"app": name});
+    let object = json!({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name, "annotations": annotations},
+        "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod_spec(name)}}});
+    let (api, params) = (workloads(client, namespace, kind), PatchParams::apply("gitops"));
+    let applied = api.patch(name, &params, &Patch::Apply(object)).await;
+    applied.expect("it conflicts with nobody").metadata.generation
+}
+
+fn restart(value: &str) -> Value {
+    json!({"spec": {"template": {"metadata": {"annotations": {ROLLOUT_RESTART: value}}}}})
+}
+
+#[track_caller]
+fn assert_denied<T: std::fmt::Debug>(answer: kube::Result<T>, why: &str) {
+    assert!(
+        matches!(&answer, Err(kube::Error::Api(status)) if status.message.contains(why)),
+        "{answer:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_operator_restarts_only_what_has_opted_in_and_changes_nothing_else() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let (client, namespace) = (&world.client, world.namespace.as_str());
+    rights::limit_rollouts(client, namespace).await;
+    let stage =
+        |name: &str| json!({"name": name, "workloads": [{"kind": "Deployment", "name": format!("shop-{name}")}]});
+    let rollout = json!({"stages": [stage("canary"), stage("main")]});
+    let projections = json!({"projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]});
+    world.declare_payments(projections).await;
+    let said = world
+        .wait_namespace_reason("payments", "Delivered", "RolloutBlocked")
+        .await;
+    assert!(
+        said.contains("stages[0].workloads[0]") && said.contains("create rolebinding confman-rollout"),
+        "{said}"
+    );
+
+    rights::bind(client, namespace, namespace, "ClusterRole", ROLLOUT).await;
+    let (canary, opted_in) = (
+        (namespace, "Deployment", "shop-canary"),
+        json!({ROLLOUT_OPT_IN: "payments"}),
+    );
+    sync(client, canary, opted_in.clone()).await;
+    world.publish("first", "v1").await;
+    world.wait_reason("first", "RollingOut").await;
+    let deployments = world.api::<Deployment>();
+    let is_restarted =
+        |found: &Deployment| json!(found)["spec"]["template"]["metadata"]["annotations"][ROLLOUT_RESTART].is_string();
+    let restarted = deployments.wait("shop-canary", "restarted", is_restarted).await;
+    let maps = world.api::<ConfigMap>();
+    assert!(maps.must_get("shop-canary").await.data.is_some() && maps.must_get("shop").await.data.is_none());
+    let delivery = world
+        .api::<PublishRequest>()
+        .must_get("first")
+        .await
+        .status
+        .expect("it has one")
+        .delivery;
+    let states: Vec<_> = delivery
+        .iter()
+        .map(|found| format!("{} {:?}", found.name, found.state))
+        .collect();
+    assert_eq!(states, ["shop-canary RollingOut", "shop-main Waiting"]);
+    let generation = sync(client, canary, opted_in.clone()).await;
+    assert_eq!(
+        generation, restarted.metadata.generation,
+        "applying it again changes nothing"
+    );
+
+    // A team's Kubernetes namespace, where the operator has only this role.
+    let team = kubernetes::namespace(client).await;
+    rights::bind(client, &team, namespace, "ClusterRole", ROLLOUT).await;
+    let operator = Client::try_from(rights::config(namespace).await).expect("a client can be built");
+    for kind in ["Deployment", "StatefulSet", "DaemonSet"] {
+        sync(client, (&team, kind, "in"), opted_in.clone()).await;
+        sync(client, (&team, kind, "out"), json!({})).await;
+        let api = workloads(&operator, &team, kind);
+        eventually("the policy is in force", async || {
+            let answer = api
+                .merge("out", &restart("1"))
+                .await
+                .map(drop)
+                .map_err(|error| error.to_string());
+            ensure(
+                answer
+                    .as_ref()
+                    .is_err_and(|why| why.contains("restarts only workloads with")),
+                answer,
+            )
+        })
+        .await;
+        for value in ["1", "2"] {
+            api.merge("in", &restart(value)).await.expect("it may be restarted");
+        }
+        for other in [
+            json!({"spec": {"minReadySeconds": 9}}),
+            json!({"spec": {"template": {"spec": {"serviceAccountName": "other"}}}}),
+            json!({"spec": {"template": {"metadata": {"labels": {"more": "x"}}}}}),
+            json!({"spec": {"template": {"metadata": {"annotations": {"more": "x"}}}}}),
+            json!({"metadata": {"finalizers": ["example.com/keep"]}}),
+            json!({"metadata": {"annotations": {ROLLOUT_OPT_IN: null}}}),
+        ] {
+            assert_denied(api.merge("in", &other).await, "changes nothing but");
+        }
+    }
+    deletes_only_stuck_pods(client, &operator, &team).await;
+}
+
+async fn deletes_only_stuck_pods(admin: &Client, operator: &Client, namespace: &str) {
+    let pods = |client: &Client| Api::<Pod>::namespaced(client.clone(), namespace);
+    let owner = workloads(admin, namespace, "StatefulSet")
+        .must_get("in")
+        .await
+        .metadata
+        .uid;
+    let owners = json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "in", "uid": owner}]);
+    let restarted = json!({ROLLOUT_RESTART: "1"});
+    for (name, annotations, owners, ready) in [
+        ("stuck", &restarted, &owners, "False"),
+        ("ready", &restarted, &owners, "True"),
+        ("bare", &restarted, &json!([]), "False"),
+        ("never-restarted", &json!({}), &owners, "False"),
+    ] {
+        let pod = json!({"metadata": {"name": name, "annotations": annotations, "ownerReferences": owners}, "spec": pod_spec("in")});
+        let pod: Pod = serde_json::from_value(pod).expect("a pod");
+        let params = kube::api::PostParams::default();
+        eventually("the default ServiceAccount exists", async || {
+            pods(admin).create(&params, &pod).await
+        })
+        .await;
+        let status = json!({"status": {"conditions": [{"type": "Ready", "status": ready}]}});
+        pods(admin).merge_status(name, &status).await.expect("it is written");
+        let deleted = pods(operator).delete(name, &DeleteParams::default()).await;
+        if name == "stuck" {
+            deleted.expect("it may be deleted");
+        } else {
+            assert_denied(deleted, "deletes only unready StatefulSet pods");
+        }
+    }
+}
