@@ -48,6 +48,13 @@ pub(super) fn warning(request: &Request<'_>) -> Option<String> {
         .then(|| format!("spec.freeze.until: {new} is in the past, so this freezes nothing"))
 }
 
+/// Warns whoever writes a spec whose default undo window is too short for its rollouts.
+pub(super) fn soak_warning(request: &Request<'_>) -> Option<String> {
+    let is_spec = request.resource.resource == "confignamespaces" && request.sub_resource.is_empty();
+    let object: ConfigNamespace = parse(request.object.filter(|_| is_spec)?).ok()?;
+    translate::rollout::soak_warning(&object.spec)
+}
+
 /// Somebody writes status: stamps each review of looser governance that is new or changed.
 pub(super) async fn on_review(admission: &Admission, request: &Request<'_>) -> Answer {
     let new: ConfigNamespace = parse(present(request.object)?)?;

@@ -265,6 +265,7 @@ async fn review(
     let mut other = config_set::warnings(&request);
     other.extend(confman_cluster::warning(&request));
     other.extend(config_namespace::warning(&request));
+    other.extend(config_namespace::soak_warning(&request));
     let mut warnings: Vec<&str> = publish_request::warnings(&request);
     warnings.extend(other.iter().map(String::as_str));
     json_response(&to_json(&request.uid, &answer, &warnings))

@@ -11,7 +11,7 @@ use kube::{Api, Client};
 use serde_json::{Value, json};
 
 use crate::rights::{self, ROLLOUT};
-use crate::world::World;
+use crate::world::{CLUSTER, World};
 
 fn pod_spec(config_map: &str) -> Value {
     json!({"containers": [{"name": "app", "image": "app", "envFrom": [{"configMapRef": {"name": config_map}}]}]})
@@ -131,6 +131,13 @@ async fn the_operator_restarts_only_what_has_opted_in_and_changes_nothing_else()
         }
     }
     deletes_only_stuck_pods(client, &operator, &team).await;
+    let (own, change) = (
+        workloads(&operator, namespace, "StatefulSet"),
+        json!({"spec": {"minReadySeconds": 9}}),
+    );
+    own.merge(CLUSTER, &change)
+        .await
+        .expect("it still manages its own nodes");
 }
 
 async fn deletes_only_stuck_pods(admin: &Client, operator: &Client, namespace: &str) {

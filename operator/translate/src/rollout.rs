@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use confman_api::ids::Period;
-use confman_crds::{Projection, WorkloadRef};
+use confman_crds::{ConfigNamespaceSpec, Projection, WorkloadRef};
 
 use super::FieldError;
 
@@ -103,13 +103,25 @@ pub(crate) fn longest_soak(projections: &[Projection]) -> Result<Option<Period>,
     Ok(longest)
 }
 
+/// Says so if the namespace's default undo window would end during a rollout.
+pub fn soak_warning(spec: &ConfigNamespaceSpec) -> Option<String> {
+    let soak = longest_soak(&spec.projections).ok()??;
+    let window = Period::parse(spec.workflow.as_ref()?.default_undo_window.as_deref()?).ok()?;
+    (Period::ZERO < window && window <= soak).then(|| {
+        format!(
+            "spec.workflow.defaultUndoWindow: {window} would end during a rollout, whose stages soak for {soak}. Lengthen it, or \
+             requests with autoUndo need their own undoWindow"
+        )
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
 
     use super::*;
 
-    fn projections(second: Value) -> Vec<Projection> {
+    fn projections(second: &Value) -> Vec<Projection> {
         let mut stage = json!({"name": "main", "soak": "5m", "workloads": [{"kind": "Deployment", "name": "shop"}]});
         for (name, value) in second.as_object().expect("fields") {
             stage[name] = value.clone();
@@ -122,12 +134,22 @@ mod tests {
 
     #[test]
     fn the_last_stage_has_the_projections_config_map_and_soaks_add_up() {
-        let projections = projections(json!({}));
+        let projections = projections(&json!({}));
         let stages = stages(0, &projections[0]).expect("they are valid");
         let names: Vec<_> = stages.iter().map(|stage| stage.config_map.as_str()).collect();
         assert_eq!(names, ["shop-canary", "shop"]);
         assert_eq!(longest_soak(&projections), Ok(Some(Period::from_secs(330))));
         assert_eq!(longest_soak(&projections[1..]), Ok(None));
+    }
+
+    #[test]
+    fn a_default_undo_window_within_the_soak_is_warned_about() {
+        for (window, is_short) in [("5m30s", true), ("6m", false), ("0s", false)] {
+            let spec = json!({"clusterRef": {"name": "demo"}, "path": "/shop", "projections": projections(&json!({})),
+                "workflow": {"minApprovers": 1, "defaultUndoWindow": window}});
+            let warning = soak_warning(&serde_json::from_value(spec).expect("a spec"));
+            assert_eq!(warning.is_some(), is_short, "{window}");
+        }
     }
 
     #[test]
@@ -141,7 +163,7 @@ mod tests {
             (json!({"deadline": "0s"}), "deadline", "such as 10m"),
             (json!({"soak": "99999999999d"}), "soak", ""),
         ] {
-            let error = longest_soak(&projections(stage)).expect_err(field);
+            let error = longest_soak(&projections(&stage)).expect_err(field);
             assert_eq!(error.field, format!("spec.projections[0].rollout.stages[1].{field}"));
             assert!(error.detail.contains(fix), "{error}");
         }
