@@ -194,8 +194,9 @@ pub struct WorkflowView {
 #[serde(deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct FreezeSettingView {
-    /// Its own freeze; `null` lifts it.
-    #[schema(value_type = Option<FreezeSchema>)]
+    /// Its own freeze; `null` lifts it. Required, so that an empty body neither lifts one nor seems to set one.
+    #[serde(deserialize_with = "Option::deserialize")]
+    #[schema(value_type = Option<FreezeSchema>, required = true)]
     pub freeze: Option<Freeze>,
 }
 

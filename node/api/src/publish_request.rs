@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use confman_core::digest::Digest;
 use confman_core::hold::Hold;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Period, RequestId, Timestamp};
+use confman_core::namespace::Workflow;
 use confman_core::outcome::Rejection;
 use confman_core::principal::Principal;
 use confman_core::publish_request::{Operation, PublishRequest, RequestState, Step, StepKind, Subject, Undone};
@@ -337,6 +338,9 @@ pub struct PublishRequestItem {
     /// How many keys a change set changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<usize>,
+    /// True if it was published and then undone.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub undone: bool,
 }
 
 impl PublishRequestItem {
@@ -356,6 +360,7 @@ impl PublishRequestItem {
             approvers: request.approvers().cloned().collect(),
             published_version: request.published_version,
             keys: request.is_set().then(|| request.effective_changes().count()),
+            undone: request.undone.is_some(),
         }
     }
 }
@@ -527,7 +532,7 @@ impl PublishRequestView {
         let (key, operation) = (request.key().cloned(), request.operation());
         let reason = request.reason().map(str::to_owned);
         let sensitive = request.is_hidden();
-        let undo_until = request.undo_until();
+        let undo_until = request.undo_until(Workflow::MAX_UNDO_WINDOW);
         let value = request.new_value().filter(|_| !sensitive);
         let json = value.map(|value| RawValue::from_string(value.to_json_text()));
         let (json, value_type) = (json.transpose().ok()?, request.new_value().map(ConfigValue::value_type));

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::ids::{NamespacePath, Timestamp};
-use crate::namespace::{ConfigNamespace, Freeze, each, effective_workflow};
+use crate::namespace::{ConfigNamespace, Freeze, each};
 
 /// Why a change is not published now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,9 +57,4 @@ pub fn freeze_at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<(&
         .filter_map(|namespace| Some((&namespace.path, namespace.settings.governance.freeze.as_ref()?)))
         .filter(|(_, freeze)| freeze.covers(time))
         .max_by_key(|(_, freeze)| (freeze.until.is_none(), freeze.until))
-}
-
-/// True if the leader publishes a held request at `now`: nothing holds it, and the workflow has not become manual since.
-pub fn is_due(publish_at: Option<Timestamp>, lineage: &[Arc<ConfigNamespace>], now: Timestamp) -> bool {
-    Hold::of(publish_at, lineage, now).is_none() && !effective_workflow(each(lineage)).waits_for_publisher()
 }

@@ -103,12 +103,18 @@ struct Part<'l> {
 /// The sources for `target`. Both `layers` and the result have the highest precedence first.
 pub fn property_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<SpringPropertySource>, SpringError> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
-    let mut parts = Vec::new();
+    let mut parts = Vec::<Part<'_>>::new();
     for layer in layers {
-        parts.extend(parts_of(layer, target, &mut flattener)?);
+        for part in parts_of(layer, target, &mut flattener)? {
+            // As in Spring, a shared application-prod.yml beats an application's own files. It never beats a nearer key.
+            let yields = |other: &Part<'_>| {
+                let is_nearer_key = other.document.is_none() && other.layer.namespace != layer.namespace;
+                !part.is_profile_specific || other.is_profile_specific || is_nearer_key
+            };
+            let place = parts.iter().rposition(yields).map_or(0, |last| last + 1);
+            parts.insert(place, part);
+        }
     }
-    // As in Spring, a shared application-prod.yml takes precedence over an application's own defaults.
-    parts.sort_by_key(|part| !part.is_profile_specific);
     enforce_final(&mut parts);
     drop_hidden(&mut parts)?;
     let mut sources = Vec::<SpringPropertySource>::new();

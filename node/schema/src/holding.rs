@@ -171,6 +171,11 @@ impl Holding {
         }
     }
 
+    /// True if `violation` is about changing a key, and not about the value that results.
+    pub fn is_about_the_change(violation: &Violation) -> bool {
+        [confman::IMMUTABLE, confman::DEPRECATED].contains(&violation.keyword.as_str())
+    }
+
     /// What the rules of the key say of the change itself: set once, and no new writes of what is deprecated.
     fn of_transition(&self, before: &NamespaceObject, after: &NamespaceObject, key: &ConfigKey) -> Vec<Violation> {
         let (old, new) = (before.get(key.as_str()), after.get(key.as_str()));

@@ -188,7 +188,11 @@ impl Judge {
                 }
             }
             Command::ApproveRequest(review) | Command::PublishApproved(review) => self.judge_review(view, review)?,
-            Command::PublishHeld(held) => held.verdict = self.judge_request(view, &held.request_id, None)?,
+            Command::PublishHeld(held) => match self.judge_request(view, &held.request_id, None) {
+                // Nobody waits for the answer, so the log has to record it.
+                Err(JudgeError::Refused(rejection)) => held.refusal = Some(rejection.to_string()),
+                verdict => held.verdict = verdict?,
+            },
             Command::UndoRequest(undo) => undo.verdict = self.judge_undo(view, &undo.request_id)?,
             Command::UndoRollout(undo) => undo.verdict = self.judge_undo(view, &undo.request_id)?,
             Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {

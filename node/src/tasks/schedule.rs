@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use confman_core::causes::with_causes;
-use confman_core::hold::is_due;
+use confman_core::hold::Hold;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, PublishHeld};
@@ -19,13 +19,13 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::auth::access::lineage;
-use crate::raft::propose::Proposer;
+use crate::raft::propose::{ProposeError, Proposer};
 use crate::time::now;
 
 /// Time between two checks.
 const INTERVAL: Duration = Duration::from_millis(200);
-/// How long a request is left alone when the leader refuses to validate it, or when it turns out not to be held.
-const BACKOFF: Duration = Duration::from_secs(10);
+/// How long a request is left alone after a failure, or when it turns out not to be held.
+const BACKOFF: Duration = Duration::from_secs(1);
 /// Namespaces that are published at once. Within one, requests go in order.
 const CONCURRENCY: usize = 64;
 
@@ -71,11 +71,12 @@ impl Schedule {
         for (id, waiting) in &mut self.0 {
             if waiting.is_manual
                 || waiting.retry_at > Some(instant)
-                || !is_due(
+                || Hold::of(
                     waiting.publish_at,
                     &lineage(view.namespaces(), &waiting.namespace),
                     time,
                 )
+                .is_some()
             {
                 continue;
             }
@@ -116,24 +117,25 @@ impl Schedule {
     }
 }
 
-/// Publishes `requests` one after the other, and returns those that were refused. The next check retries any other failure.
+/// Publishes `requests` one after the other, and returns those that failed by themselves. The next check retries the rest.
 async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId> {
-    let mut refused = Vec::new();
+    let mut failed = Vec::new();
     for id in requests {
         let command = Command::PublishHeld(PublishHeld {
             request_id: id.clone(),
             verdict: None,
+            refusal: None,
         });
-        match proposer.propose_here(command).await.map(|answer| answer.verdict) {
-            Ok(Ok(_)) => {}
-            Ok(Err(Rejection::VerdictOutdated)) | Err(_) => break,
-            Ok(Err(rejection)) => {
-                tracing::warn!(request = %id, reason = %rejection, "cannot publish a scheduled request");
-                refused.push(id);
-            }
-        }
+        let reason = match proposer.propose_here(command).await.map(|answer| answer.verdict) {
+            Ok(Ok(_)) => continue,
+            Ok(Err(Rejection::VerdictOutdated)) | Err(ProposeError::NoLeader | ProposeError::Overloaded) => break,
+            Ok(Err(rejection)) => rejection.to_string(),
+            Err(error) => error.to_string(),
+        };
+        tracing::warn!(request = %id, reason, "cannot publish a request that is due");
+        failed.push(id);
     }
-    refused
+    failed
 }
 
 /// Publishes what is due while `leads` says so, until `stop`.

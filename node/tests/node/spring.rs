@@ -58,6 +58,9 @@ async fn an_application_gets_what_its_caller_may_read_or_an_error() {
     let body = cluster.stamper.declare_governed("prod", "/apps/web/prod", governance);
     let declared = cluster.courier(0).declare_namespace(&body).await;
     declared.expect("root may declare");
+    get("/spring/apps/web/prod", all)
+        .await
+        .assert_problem(ProblemType::NotAcceptable);
     tree.put("/apps/web/prod/token", "\"hunter2\"").await;
     let answer = get("/spring/apps/web/prod", all).await;
     let prod = json!(["/apps/web/prod (profile-prod)", {"token": "hunter2"}]);

@@ -49,7 +49,8 @@ async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_i
     let tokens = Tokens::new();
     let cluster = cluster(&tokens).await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
-    let schema = json!({"properties": {"password": {"x-confman-encrypted": true}, "port": {"type": "integer"}}});
+    let schema =
+        json!({"properties": {"password": {"x-confman-encrypted": true}, "port": {"x-confman-immutable": true}}});
     let governance = json!({"schema": {"inline": schema.to_string()}});
     ada.put("/namespaces/app", json!({"governance": governance}))
         .await
@@ -89,6 +90,11 @@ async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_i
         None
     );
 
+    for nothing in [json!({}), json!({"freeze": {"until": "2020-01-01T00:00:00Z"}})] {
+        ada.put("/namespaces/app:freeze", nothing)
+            .await
+            .assert_problem(ProblemType::InvalidBody);
+    }
     let freeze = json!({"freeze": {"reason": "Black Friday"}});
     ada.put("/namespaces/app:freeze", freeze).await.assert_status(200);
     let waiting = approved(

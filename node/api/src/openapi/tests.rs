@@ -83,6 +83,7 @@ fn the_description_has_every_member_that_can_be_set_and_no_other() {
         "SchemaBinding",
         "SchemaReference",
         "HistoryRetention",
+        "Freeze",
         "WebhookTarget",
     ];
     let mut described = BTreeSet::new();

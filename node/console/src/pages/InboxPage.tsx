@@ -101,7 +101,7 @@ export function InboxPage(): ReactNode {
 }
 
 function RequestRow({ request }: { request: Schemas["PublishRequestItem"] }): ReactNode {
-  const { label, tone, icon: Picture } = lookOf(request.state);
+  const { label, tone, icon: Picture } = lookOf(request.undone ? "Undone" : request.state);
   return (
     <li>
       <span className="toned" data-tone={tone}>

@@ -45,8 +45,9 @@ fn check<V: StateView>(context: &Context<'_, V>, command: &Command) -> Step<(), 
         }
         Command::UndoRequest(command) => {
             let review = Review::of(context, command, Decision::Undo)?;
-            review.check_undoer()?;
-            check_available(context, &review.request, &review.lineage)
+            // First, since it is true for everybody and in every channel.
+            check_available(context, &review.request, &review.lineage)?;
+            Ok(review.check_undoer().map(drop)?)
         }
         other => commands::run(context, other).map(drop),
     }

@@ -109,6 +109,9 @@ pub struct PublishHeld {
     /// What the schemas say about the change; none where none applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
+    /// Why the leader could give no verdict. It ends the request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refusal: Option<String>,
 }
 
 /// Undoes a request that was approved with `autoUndo`.

@@ -65,8 +65,8 @@ impl PublishRequest {
         step.filter(|_| has_published).map(|step| step.at)
     }
 
-    /// When its undo window ends; none without one, and before publication.
-    pub fn undo_until(&self) -> Option<Timestamp> {
-        Some(self.terms.undo_window?.after(self.published_at()?))
+    /// When its undo window ends in a namespace that now allows `longest`; none without one, and before publication.
+    pub fn undo_until(&self, longest: Period) -> Option<Timestamp> {
+        Some(self.terms.undo_window?.min(longest).after(self.published_at()?))
     }
 }

@@ -44,7 +44,8 @@ impl Kind {
             return Self::Property;
         };
         let applications = target.applications.iter().filter_map(|path| path.segments().last());
-        let files = [SHARED].into_iter().chain(applications).enumerate();
+        let mut prefixes = [SHARED].into_iter().chain(applications);
+        let files = prefixes.clone().enumerate();
         let files = files.filter_map(|(name, prefix)| {
             let profile = match stem.strip_prefix(prefix)? {
                 "" => None,
@@ -61,7 +62,9 @@ impl Kind {
         });
         match files.max() {
             Some(file) => Self::File(file),
-            None if stem.strip_prefix(SHARED).is_some_and(|rest| rest.starts_with('-')) => Self::InactiveFile,
+            None if prefixes.any(|prefix| stem.strip_prefix(prefix).is_some_and(|rest| rest.starts_with('-'))) => {
+                Self::InactiveFile
+            }
             None => Self::Property,
         }
     }

@@ -73,12 +73,12 @@ fn a_hidden_value_is_neither_shown_nor_silently_missing() {
 fn files_are_read_in_springs_order() {
     let yaml = "\u{feff}a: on\r\nb: 010\nc: 08\n---\nspring.config.activate.on-profile: [dev, 'prod & !us']\na: 2\n---\n\
                 spring.profiles: dev\na: 3\n---\nspring.config.activate.on-cloud-platform: heroku\na: 4";
-    let own = json!({"a": 0, "application.yml": yaml, "orders.properties": "a='5'"});
+    let own = json!({"a": 0, "application.yml": yaml, "orders.properties": "a='5'", "orders-dev.yml": "a: 8"});
     let inherited = json!({"application-prod.yml": "a: 6", "application-eu.yml": "a: 7", "application-us.yml": "["});
     let expected = json!([
+        ["/shop/orders", {"a": 0}],
         ["/shop/application-prod.yml document 1", {"a": 6}],
         ["/shop/application-eu.yml document 1", {"a": 7}],
-        ["/shop/orders", {"a": 0}],
         ["/shop/orders/orders.properties document 1", {"a": "'5'"}],
         ["/shop/orders/application.yml document 2", {"a": 2}],
         ["/shop/orders/application.yml document 1", {"a": true, "b": 8, "c": "08"}],

@@ -15,13 +15,14 @@ use confman_api::reading::Consistency;
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
+use confman_core::namespace::{each, effective_workflow};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
 use confman_core::warning::Warning;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
-use crate::auth::access::{Namespaces, may};
+use crate::auth::access::{Namespaces, lineage, may};
 use crate::auth::known::Known;
 use crate::http::App;
 use crate::http::extract::call::{Call, Caller, not_found, storage_problem};
@@ -48,7 +49,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let is_kubernetes_login =
         matches!(&call.caller, Caller::Known(_, credential) if credential.login_token().is_some());
     let (caller, at) = (actor.clone(), app.judge.applied());
-    let (request, refusals) = if request.state.is_final() && request.undo_until().is_none() {
+    let (request, refusals) = if request.state.is_final() && request.terms.undo_window.is_none() {
         (request, None)
     } else {
         app.list(move |view| {
@@ -89,7 +90,9 @@ pub(super) async fn reviewed(
             Ok((request, review, warnings))
         })
         .await?;
+    let lineage = lineage(&app.reader.state().namespaces(), &request.namespace);
     Ok(PublishRequestView {
+        undo_until: request.undo_until(effective_workflow(each(&lineage)).longest_undo_window()),
         review: Some(review),
         warnings,
         ..view_of(request)?

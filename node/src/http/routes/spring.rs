@@ -29,6 +29,8 @@ struct Place {
     namespace: NamespacePath,
     profile: Option<String>,
     is_readable: bool,
+    /// It has `inherit: false`.
+    is_isolated: bool,
 }
 
 /// A live key as it is stored.
@@ -97,6 +99,9 @@ fn places(namespaces: &Namespaces, actor: &Known, target: &SpringTarget) -> Resu
     let all = all.filter(|(path, _)| inherited.remove(path));
     let place = |(namespace, profile)| Place {
         is_readable: is_readable(&namespace),
+        is_isolated: namespaces
+            .get(&namespace)
+            .is_some_and(|own| !own.settings.governance.inherit),
         namespace,
         profile,
     };
@@ -153,7 +158,21 @@ fn is_shown(view: &SnapshotView<'_>, views: &[Vec<NamespacePath>], version: &Ver
 
 fn respond(target: SpringTarget, contents: Contents, secrets: &Secrets) -> Result<Response<Body>, Problem> {
     let (mut layers, mut has_secrets) = (Vec::new(), false);
-    for (Place { namespace, profile, .. }, rows) in contents.places {
+    for (
+        Place {
+            namespace,
+            profile,
+            is_isolated,
+            ..
+        },
+        rows,
+    ) in contents.places
+    {
+        // Creating a namespace needs no review, and must not make an application start without its configuration.
+        if profile.is_some() && is_isolated && rows.is_empty() {
+            let detail = format!("{namespace} has inherit: false and no keys; publish its values, or delete it");
+            return Err(Problem::new(ProblemType::NotAcceptable, detail).field("profiles"));
+        }
         let mut keys = Vec::new();
         for row in rows {
             has_secrets |= is_hidden(&row.version);

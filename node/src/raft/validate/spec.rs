@@ -9,7 +9,7 @@ use confman_core::schema::KeyRules;
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
-use confman_schema::NamespaceObject;
+use confman_schema::{Holding, NamespaceObject};
 use confman_store::{ReadError, SnapshotView};
 
 use super::warnings::{changes_of, denies_warnings};
@@ -67,22 +67,30 @@ impl Judge {
         Ok(verdict)
     }
 
-    /// The verdict on restoring what the request `id` replaced.
+    /// The verdict on restoring what the request `id` replaced. That is no new value for a deprecated or immutable key.
     pub(super) fn judge_undo(&self, view: &SnapshotView<'_>, id: &RequestId) -> Result<Option<Verdict>, JudgeError> {
         let Some(request) = view.request(id)?.filter(|request| request.terms.undo_window.is_some()) else {
             return Ok(None);
         };
-        self.check_few(request.changes().count())?;
+        self.check_few(request.effective_changes().count())?;
         let namespace = &request.namespace;
         let bases = request
-            .changes()
+            .effective_changes()
             .map(|asked| view.version(namespace, asked.key, asked.base_version));
         let bases = bases.collect::<Result<Vec<_>, _>>()?;
         let changes = request
-            .changes()
+            .effective_changes()
             .zip(&bases)
             .map(|(asked, base)| change(namespace, asked.key, base.as_ref().and_then(|base| base.value.as_ref())));
-        self.judge_all(view, namespace, &changes.collect::<Vec<_>>())
+        let verdict = self.judge_all(view, namespace, &changes.collect::<Vec<_>>())?;
+        Ok(verdict.map(|mut verdict| {
+            // An undo is void once one of its keys has another version.
+            verdict.live_version = None;
+            verdict
+                .violations
+                .retain(|violation| !Holding::is_about_the_change(violation));
+            verdict
+        }))
     }
 
     fn check_few(&self, keys: usize) -> Result<(), JudgeError> {

@@ -96,6 +96,7 @@ fn undo_and_time_commands() -> Vec<(&'static str, Command)> {
     let mut scheduled = submit_request();
     scheduled.spec.terms = terms();
     let held = PublishHeld {
+        refusal: None,
         request_id: request_id("request-1"),
         verdict: Some(verdict()),
     };

@@ -10,7 +10,6 @@ import { curlReview, kubectlReview } from "../../commands";
 import { CodeBlock } from "../../components/CodeBlock";
 import { Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
-import { isAhead } from "../../terms";
 import { capitalized } from "../../text";
 
 export function useDecision(
@@ -30,10 +29,7 @@ export function useDecision(
 
 export function refusalFor(request: PublishRequest, action: ReviewAction, mode: Config["mode"]): Refusal | undefined {
   const refusal = request.review?.refusals?.[action] ?? undefined;
-  // A closed channel hides every other reason.
-  if (refusal?.code === "channelClosed" && action === "undo" && !isAhead(request.undoUntil)) {
-    return { code: "undoUnavailable", message: "the undo window has ended; submit a revert for review instead" };
-  }
+  // A closed channel hides this reason.
   if (refusal?.code === "channelClosed" && action === "publish" && request.review?.waiting) {
     return { code: "frozen", message: request.review.waiting.message };
   }

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use crate::apply::Accepted;
 use crate::apply::caller::Caller;
-use crate::apply::context::{Context, Lineage, Step, check_names_no_namespace, retained};
+use crate::apply::context::{Context, Lineage, Step, Stop, check_names_no_namespace, retained};
 use crate::apply::journal::{Journal, Transition};
-use crate::apply::validation::{Judged, check_protected, check_schemas, rules_of};
+use crate::apply::validation::{Judged, check_protected, check_schemas, rules, rules_of};
 use crate::audit::{AuditAction, AuditChange};
-use crate::namespace::{each, effective_workflow};
+use crate::namespace::{each, effective_workflow, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestedChange, Undone};
@@ -42,18 +42,19 @@ pub(crate) fn check_available<V: StateView>(
     if let Some(undone) = &request.undone {
         Err(unavailable(format!("{} undid it at {}", undone.by, undone.at)))?;
     }
-    let nothing = || unavailable(format!("it is {} and has published no value", request.state));
-    let published_at = request.published_at().ok_or_else(nothing)?;
-    let none = || unavailable(format!("it was approved without an undoWindow; {INSTEAD}"));
-    let window = request.terms.undo_window.ok_or_else(none)?;
+    if request.published_at().is_none() {
+        Err(unavailable(format!(
+            "it is {} and has published no value",
+            request.state
+        )))?;
+    }
     // The stricter policy applies, as it does to approvals.
-    let end = window
-        .min(effective_workflow(each(lineage)).longest_undo_window())
-        .after(published_at);
+    let end = request.undo_until(effective_workflow(each(lineage)).longest_undo_window());
+    let end = end.ok_or_else(|| unavailable(format!("it was approved without an undoWindow; {INSTEAD}")))?;
     if context.time >= end {
         Err(unavailable(format!("its undo window ended at {end}; {INSTEAD}")))?;
     }
-    for change in request.changes() {
+    for change in request.effective_changes() {
         let last = context.last_version(&request.namespace, change.key)?;
         if Some(last) != change.published_version {
             let key = change.key;
@@ -76,7 +77,13 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> St
         return Ok(Accepted::unchanged(Outcome::Request(Box::new(undo.request))));
     }
     check_available(context, request, lineage)?;
-    check_schemas(context, &Judged::of_request(context, request, lineage)?, undo.verdict)?;
+    let is_exact = restores_a_whole_state(context, request, lineage)?;
+    let judged = Judged::of_request(context, request, lineage)?;
+    if is_exact {
+        rules(context, &judged, undo.verdict)?;
+    } else {
+        check_schemas(context, &judged, undo.verdict)?;
+    }
     let mut transition = Transition::new(AuditAction::ConfigRolledBack, &by, &request.namespace);
     if let Some((caller, groups)) = &undo.by {
         transition = transition.by(caller, groups.clone());
@@ -84,7 +91,7 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> St
     let transition = transition.of_request(request).comment(undo.comment);
     let mut journal = Journal::new(context);
     for (position, requested) in (1..).zip(request.effective_changes()) {
-        let change = restore(context, &mut journal, &undo, (&requested, &by))?;
+        let change = restore(context, &mut journal, &undo, (&requested, &by), is_exact)?;
         journal.record(transition.clone().of_change(&requested, position).change(change));
     }
     journal.tell(context, lineage, WebhookEvent::RolledBack)?;
@@ -101,12 +108,25 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> St
     Ok(journal.accept(Outcome::Request(request)))
 }
 
+/// True if neither the namespace's values nor its schemas have changed since `request` was published. The undo then returns
+/// to the very state that reviewers compared the request with, even if that lacked a required key.
+fn restores_a_whole_state<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+) -> Step<bool, V> {
+    let published = request.steps.last().map_or(0, |step| step.position.index);
+    let content = context.view.content_revision(&request.namespace).map_err(Stop::Fault)?;
+    Ok(content == published && schema_lineage(each(lineage)).all(|namespace| namespace.revision < published))
+}
+
 /// Publishes the base version of one key again. Retention keeps it, since it is the one before the last.
 fn restore<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     undo: &Undo<'_>,
     (requested, by): (&RequestedChange<'_>, &Principal),
+    is_exact: bool,
 ) -> Step<AuditChange, V> {
     let (namespace, key) = (&undo.request.namespace, requested.key);
     let (value, was_sensitive) = match requested.base_version {
@@ -117,7 +137,9 @@ fn restore<V: StateView>(
     if let Some(value) = &value {
         check_names_no_namespace(context, namespace, key)?;
         check_not_final(context, undo.lineage, key)?;
-        check_protected(&rules, key, value)?;
+        if !is_exact {
+            check_protected(&rules, key, value)?;
+        }
     }
     let live = context.live(namespace, key)?;
     let published = retained(context, namespace, key, requested.base_version + 1)?;

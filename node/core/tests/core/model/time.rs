@@ -197,6 +197,7 @@ impl Real {
             Act::Publish(n) => self.review("carol", &self.ids[n], Decision::Publish),
             Act::Undo(n, who) => self.review(who, &self.ids[n], Decision::Undo),
             Act::Trigger(n) => Command::PublishHeld(PublishHeld {
+                refusal: None,
                 request_id: request_id(&self.ids[n]),
                 verdict: None,
             }),

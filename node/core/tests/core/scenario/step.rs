@@ -210,6 +210,7 @@ impl<'a> Step<'a> {
             "publishes" => self.review(world, Decision::Publish),
             "undoes" => self.review(world, Decision::Undo),
             "triggers" => Command::PublishHeld(PublishHeld {
+                refusal: self.option("refusal").map(str::to_owned),
                 request_id: request_id(self.target),
                 verdict: self.verdict_on(world),
             }),

@@ -8,7 +8,7 @@ use confman_api::webhook::WebhooksView;
 use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::{ConfigNamespace, NamespaceSettings};
+use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings};
 use http::Response;
 
 use crate::auth::access::lineage;
@@ -98,10 +98,27 @@ pub(super) fn over(part: Part, settings: &NamespaceSettings, bytes: &[u8]) -> Re
         Part::Roles => settings.governance.roles = body::parse_request::<RolesView>(bytes)?.roles,
         Part::Schema => settings.governance.schema = body::parse_request::<SchemaBindingView>(bytes)?.schema,
         Part::Workflow => settings.governance.workflow = body::parse_request::<WorkflowView>(bytes)?.workflow,
-        Part::Freeze => settings.governance.freeze = body::parse_request::<FreezeSettingView>(bytes)?.freeze,
+        Part::Freeze => settings.governance.freeze = freeze(bytes)?,
         Part::Webhooks => settings.webhooks = body::parse_request::<WebhooksView>(bytes)?.webhooks,
     }
     Ok(settings)
+}
+
+/// The freeze in a body. One that is over already would freeze nothing.
+fn freeze(bytes: &[u8]) -> Result<Option<Freeze>, Problem> {
+    let freeze = body::parse_request::<FreezeSettingView>(bytes)?.freeze;
+    match freeze
+        .as_ref()
+        .and_then(|freeze| freeze.until)
+        .filter(|until| *until <= now())
+    {
+        Some(until) => {
+            let detail =
+                format!("{until} is in the past; give a later time, or remove it to freeze until it is lifted");
+            Err(Problem::new(ProblemType::InvalidBody, detail).field("freeze.until"))
+        }
+        None => Ok(freeze),
+    }
 }
 
 /// What the schema of `settings` would break over the live values and open requests of the namespace.

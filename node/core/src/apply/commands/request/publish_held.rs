@@ -9,7 +9,8 @@ use crate::apply::steps::step;
 use crate::apply::workflow::decide::{check_base, enough_approvers};
 use crate::apply::workflow::go_live::{GoingLive, Publisher, go_live};
 use crate::audit::AuditAction;
-use crate::hold::is_due;
+use crate::hold::Hold;
+use crate::namespace::{each, effective_workflow};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::PublishHeld;
@@ -23,8 +24,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHel
     let request = context.request(&command.request_id)?;
     let lineage = context.existing_lineage(&request.namespace)?;
     let is_held = request.state == RequestState::Approved && request.is_held;
-    if !is_held || !is_due(request.terms.publish_at, &lineage, context.time) {
+    if !is_held || Hold::of(request.terms.publish_at, &lineage, context.time).is_some() {
         return Ok(Accepted::unchanged(Outcome::Request(Box::new(request))));
+    }
+    let is_manual = effective_workflow(each(&lineage)).waits_for_publisher();
+    let refusal = is_manual.then_some("workflow.publish has become manual");
+    if let Some(cause) = refusal.or(command.refusal.as_deref()) {
+        return end(context, request, &lineage, cause);
     }
     let published = match check_base(context, &request) {
         Ok(None) => publish(context, request.clone(), &lineage, command.verdict.as_ref()),
@@ -60,11 +66,9 @@ fn publish<V: StateView>(
     Ok(journal.accept(Outcome::Request(Box::new(request))))
 }
 
-/// Names keys and rules but no value, since webhooks get it too.
-#[expect(
-    clippy::wildcard_enum_match_arm,
-    reason = "the others say enough, and quote no value"
-)]
+/// Names keys and rules but no value, since webhooks get it too. It is stored, so it does not use the rejection's own
+/// message, which a later release may reword.
+#[expect(clippy::wildcard_enum_match_arm, reason = "publishing is refused in few ways")]
 fn cause(rejection: &Rejection) -> String {
     let list = |found: Vec<String>| found.join(", ");
     match rejection {
@@ -78,7 +82,14 @@ fn cause(rejection: &Rejection) -> String {
             let found = warnings.iter().map(|it| format!("{} for {}", it.code, it.key));
             format!("workflow.warnings is deny: {}", list(found.collect()))
         }
-        other => other.to_string(),
+        Rejection::NotEnoughApprovals { counted, required } => {
+            format!("{counted} approvals count, {required} are needed")
+        }
+        Rejection::FinalKey { key, ancestor } => format!("{key} is final in {ancestor}"),
+        Rejection::NotSealed { key } => format!("{key} has become a secret, and its value is not encrypted"),
+        Rejection::NameTaken { path } => format!("{path} has become a namespace"),
+        Rejection::InvalidField { field, detail } => format!("{field}: {detail}"),
+        _ => "it is no longer allowed".to_owned(),
     }
 }
 
