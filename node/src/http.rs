@@ -202,7 +202,7 @@ fn unsealed(secrets: &Secrets, version: &Version) -> Result<Option<ConfigValue>,
         key: &version.key,
     };
     secrets.open(place, sealed).map(Some).map_err(|error| {
-        tracing::error!(%error, "a sealed value cannot be opened");
+        tracing::error!(%error, "a secret value cannot be decrypted");
         Problem::new(ProblemType::Internal, error.to_string())
     })
 }

@@ -56,16 +56,16 @@ pub enum KeysError {
 pub enum SecretError {
     /// The node has no key.
     #[error(
-        "the nodes have no sealing key: name the Secret with those of before in spec.encryptionKeySecretRef of the ConfmanCluster, or \
+        "the nodes have no sealing key: name the Secret with the existing keys in spec.encryptionKeySecretRef of the ConfmanCluster, or \
          start them with --sealing-keys"
     )]
     NoKey,
     /// The key that sealed it is not in the file any more.
-    #[error("the key that sealed this value is not among the sealing keys: add its line to their file again")]
+    #[error("the key that encrypted this value is not among the sealing keys: add its line to their file again")]
     UnknownKey,
     /// Another key has the name of the one that sealed it; or the envelope is damaged, or was sealed for another place.
     #[error(
-        "the sealed value does not open: the sealing key has the name of the one that sealed it, and is another; or the value is damaged"
+        "cannot decrypt the value: it was encrypted with a different sealing key of the same name, or it is damaged"
     )]
     Damaged,
     /// The operating system gives no random numbers.

@@ -72,25 +72,25 @@ problem_types! {
     /// The request did not arrive in time.
     RequestTimeout = "request-timeout", 408, "The request did not arrive in time";
     /// The state does not allow it.
-    Conflict = "conflict", 409, "The state does not allow this";
+    Conflict = "conflict", 409, "The request conflicts with the current state";
     /// Direct writes are off here; submit a publish request.
     ApprovalRequired = "approval-required", 409, "Approval is required";
     /// The reviewed content is not the requested one.
-    DigestMismatch = "digest-mismatch", 409, "The review is of other content";
+    DigestMismatch = "digest-mismatch", 409, "The reviewed digest does not match";
     /// An object in Kubernetes declares it; change it there.
     ManagedByKubernetes = "managed-by-kubernetes", 409, "Kubernetes manages this";
     /// The live version moved since the request was made.
     Superseded = "superseded", 409, "The request was superseded";
     /// `If-Match` did not hold.
-    PreconditionFailed = "precondition-failed", 412, "The precondition does not hold";
+    PreconditionFailed = "precondition-failed", 412, "Precondition failed";
     /// Larger than a limit.
-    TooLarge = "too-large", 413, "A limit on size was exceeded";
+    TooLarge = "too-large", 413, "A size limit was exceeded";
     /// The body's media type is not taken.
     UnsupportedMediaType = "unsupported-media-type", 415, "The media type is not supported";
     /// The `Idempotency-Key` named another write before.
-    IdempotencyKeyReused = "idempotency-key-reused", 409, "The idempotency key was used for something else";
+    IdempotencyKeyReused = "idempotency-key-reused", 409, "The idempotency key was used for a different request";
     /// Understood, but against the rules for content.
-    ValidationFailed = "validation-failed", 422, "The content breaks a rule";
+    ValidationFailed = "validation-failed", 422, "Validation failed";
     /// The caller does too much at once, or too often.
     RateLimited = "rate-limited", 429, "Too much at once";
     /// The request's header is too large.
@@ -106,7 +106,7 @@ problem_types! {
     /// Too many requests at once; nothing was written.
     Overloaded = "overloaded", 503, "The node is busy";
     /// What this node has is older than the read allows.
-    TooStale = "too-stale", 503, "The state of this node is too old";
+    TooStale = "too-stale", 503, "The state of this node is stale";
     /// The fate of a write is unknown; ask or repeat with the same id.
     OutcomeUnknown = "outcome-unknown", 504, "The outcome is not known";
     /// The volume is (almost) full; nothing was written.

@@ -161,16 +161,16 @@ impl<LogId> View<LogId> {
         }
         let holder = self.members.iter().find(|(_, seen)| seen.address == address);
         let reason = if !is_empty {
-            format!("{address} cannot join: its volume is that of a node that was a member; empty its data folder")
+            format!("{address} cannot join: its volume belongs to a former member; empty its data directory")
         } else if let Some((holder, _)) = holder.filter(|(holder, _)| self.answers(**holder)) {
             format!("{address} cannot join: node {holder} has this address, and it answers")
         } else if holder.is_none() && self.members.len() >= max_members {
             format!("a cluster has at most {max_members} members")
         } else if let Some((joins, _)) = self.learners().next() {
             if self.answers(joins) {
-                format!("node {joins} is joining; one joins at a time, so ask again when it votes")
+                format!("node {joins} is joining; one joins at a time, so retry once it is a voter")
             } else {
-                format!("node {joins} is joining and does not answer; start it again, or remove it, and then ask again")
+                format!("node {joins} is joining and does not answer; start it again, or remove it, and then retry")
             }
         } else {
             return Admission::Add;

@@ -34,7 +34,7 @@ pub enum ProposeError {
     #[error("the cluster has no leader; nothing was written")]
     NoLeader,
     /// Nothing was written: too many writes wait already, or too many bytes of them.
-    #[error("too many writes wait for their commit already; nothing was written")]
+    #[error("too many writes are waiting to commit; nothing was written")]
     Overloaded,
     /// Nothing was written: the volume of the leader, or of so many others that no majority has room, is almost full.
     #[error("the volumes of the nodes are almost full; nothing was written")]

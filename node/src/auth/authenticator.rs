@@ -59,7 +59,7 @@ pub enum LoginError {
     #[error(transparent)]
     Overloaded(#[from] QueueFull),
     /// The courier's certificate opens another port.
-    #[error("the certificate of the courier is for the internal port")]
+    #[error("the operator's client certificate is for the internal port")]
     Courier,
 }
 

@@ -55,7 +55,7 @@ impl PeopleCa {
         let verifier = pem.and_then(|pem| match verifier(pem) {
             Ok(verifier) => Some(Arc::new(Verifier(verifier))),
             Err(error) => {
-                tracing::error!(%error, "the CA of people cannot be used; no client certificate is accepted");
+                tracing::error!(%error, "the client CA cannot be used; no client certificate is accepted");
                 None
             }
         });

@@ -34,7 +34,7 @@ pub enum CredentialError {
     #[error(transparent)]
     Login(#[from] LoginError),
     /// Only the courier may give the command, or only somebody who logged in.
-    #[error("the command is not one that this kind of credential may give")]
+    #[error("this kind of credential does not allow this command")]
     WrongKind,
     /// A Kubernetes login gave a command that must come through a Kubernetes object.
     #[error(

@@ -97,7 +97,7 @@ impl Directory for StateDirectory {
             Err(error) => {
                 tracing::error!(
                     error = with_causes(&error),
-                    "an API key cannot be read; its holder is not let in"
+                    "an API key cannot be read; authentication is refused"
                 );
                 None
             }

@@ -270,7 +270,7 @@ impl TrustedIssuer {
         };
         let found: Discovery = serde_json::from_str(&text).map_err(|_| rubbish("no issuer with a jwks_uri"))?;
         if found.issuer != *issuer {
-            return Err(rubbish("it speaks for another issuer"));
+            return Err(rubbish("it names a different issuer"));
         }
         Ok(found.jwks_uri)
     }

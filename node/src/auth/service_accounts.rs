@@ -142,7 +142,7 @@ pub fn trust(mut identity: Identity, mounted: Option<&Issuer>) -> Identity {
 fn tell(error: &str) {
     tracing::error!(
         error,
-        "the issuer of service accounts cannot be used; the one before stays trusted"
+        "the issuer of service accounts cannot be used; the previous one stays trusted"
     );
 }
 

@@ -151,7 +151,7 @@ fn sealing_keys(folder: &Path) -> anyhow::Result<PathBuf> {
     let name = "sealing-keys";
     kept(folder, name, || {
         let mut key = [0; 32];
-        getrandom::fill(&mut key).context("no randomness for the key that seals secrets")?;
+        getrandom::fill(&mut key).context("no randomness for the encryption key")?;
         Ok(format!("dev:{}\n", STANDARD.encode(key)).into_bytes())
     })?;
     Ok(folder.join(name))

@@ -46,7 +46,7 @@ pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
 
 /// Restores `backup` into a folder below `folder`, which is removed again; how many audit events it has.
 async fn verify(source: &Destination, backup: &BackupView, folder: &Path) -> anyhow::Result<u64> {
-    let folder = tempfile::tempdir_in(folder).context("cannot make a folder for it")?;
+    let folder = tempfile::tempdir_in(folder).context("cannot create a directory for it")?;
     let new = NewCluster {
         cluster_id: ClusterId::parse(&uuid::Uuid::new_v4().to_string())?,
         address: "nowhere:1".to_owned(),
@@ -95,7 +95,7 @@ pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
         let name = backup.name.clone();
         let fetched = fetch::fetch(&args.backup_url, backup, &restore.place())
             .await
-            .with_context(|| format!("cannot bring the backup {name}"))?;
+            .with_context(|| format!("cannot download the backup {name}"))?;
         let source = (fetched.snapshot.as_ref(), fetched.entries()?);
         let rebuilt = restore
             .finish(&confman_store::Options::default(), source, &new)

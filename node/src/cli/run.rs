@@ -66,7 +66,7 @@ fn raise_file_limit() {
         ..limit
     };
     if let Err(error) = setrlimit(Resource::Nofile, raised) {
-        tracing::warn!(%error, "the node cannot have more open files");
+        tracing::warn!(%error, "cannot raise the open file limit");
     }
 }
 

@@ -138,7 +138,7 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
             self::connection(stream, acceptor, &builder, (router, client), stop).await;
         });
         if is_late && latecomers.push(task.abort_handle()) {
-            tracing::warn!(port = name, remote = %address, "no place is free for a connection: only probes are answered on it");
+            tracing::warn!(port = name, remote = %address, "connection limit reached: this connection serves only probes");
         }
     }
 }

@@ -13,7 +13,7 @@ use crate::raft::memory::Forgotten;
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The file system of the volume cannot be asked.
-    #[error("the volume cannot be asked how much of it is free")]
+    #[error("cannot read the free space of the volume")]
     Volume(#[source] std::io::Error),
     /// The store cannot be opened.
     #[error("cannot open the store")]

@@ -96,7 +96,7 @@ impl Clock {
         if was_right {
             tracing::error!(
                 seconds = error.as_secs(),
-                "the clock of this node is ahead of those of the others: it does not lead until that is mended"
+                "the clock of this node is ahead of those of the others: it does not lead until the clock is corrected"
             );
         }
         Err(others

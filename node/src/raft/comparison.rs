@@ -61,7 +61,7 @@ pub async fn run(comparer: Comparer, interval: Duration, leading: watch::Receive
             metrics.replicas_disputed();
             tracing::error!(
                 index = own.checkpoint_index,
-                "replicas differ and no majority says which is right; bring back the members that are away"
+                "replicas have diverged and no quorum agrees on a state; restore the unavailable members"
             );
             continue;
         }

@@ -87,10 +87,7 @@ impl Room {
         let silent = others.iter().filter(|report| report.is_none()).count();
         let are_short = are_too_many(short, silent, others.len() + 1);
         if self.inner.others_are_short.swap(are_short, Ordering::Relaxed) != are_short {
-            tracing::warn!(
-                are_short,
-                "whether a majority of the nodes has room on their volumes has changed"
-            );
+            tracing::warn!(are_short, "whether a quorum of nodes has free disk space has changed");
         }
     }
 
@@ -107,8 +104,8 @@ impl Room {
             let room = self.clone();
             match tokio::task::spawn_blocking(move || room.look()).await {
                 Ok(Ok(())) => {}
-                Ok(Err(error)) => tracing::warn!(%error, "the volume cannot be asked how much of it is free"),
-                Err(error) => tracing::error!(%error, "the volume cannot be looked at"),
+                Ok(Err(error)) => tracing::warn!(%error, "cannot read the free space of the volume"),
+                Err(error) => tracing::error!(%error, "cannot inspect the volume"),
             }
         }
     }
@@ -127,11 +124,11 @@ impl Room {
             tracing::error!(
                 free,
                 reserve,
-                "the volume is almost full: writes are refused until there is room"
+                "the volume is almost full: writes are refused until space is freed"
             );
             self.make_room();
         } else if was_short && !is_short {
-            tracing::info!(free, reserve, "there is room on the volume again: writes go on");
+            tracing::info!(free, reserve, "the volume has free space again: writes resume");
         }
         Ok(())
     }
@@ -139,9 +136,9 @@ impl Room {
     /// What a recovery has set aside is a last resort, and worth less than a node that works.
     fn make_room(&self) {
         match confman_store::remove_set_aside(&self.inner.folder) {
-            Ok(true) => tracing::warn!("what was there before a recovery is removed to make room"),
+            Ok(true) => tracing::warn!("removing pre-recovery data to free space"),
             Ok(false) => {}
-            Err(error) => tracing::warn!(%error, "what was there before a recovery cannot be removed"),
+            Err(error) => tracing::warn!(%error, "cannot remove pre-recovery data"),
         }
     }
 }

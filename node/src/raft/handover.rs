@@ -43,7 +43,7 @@ pub async fn hand_over_to(raft: &Raft, successor: NodeId) -> Option<NodeId> {
     let give_up = Instant::now() + WATCHDOG;
     loop {
         if let Err(error) = raft.trigger().transfer_leader(successor).await {
-            tracing::warn!(%error, "the leadership cannot be handed over");
+            tracing::warn!(%error, "cannot transfer leadership");
             return None;
         }
         if let Some(leader) = another_leader(raft, ASK_AGAIN).await {
@@ -78,7 +78,7 @@ pub async fn when_disk_hangs(raft: Raft, stats: StoreStats, stop: CancellationTo
     while stop.run_until_cancelled(tokio::time::sleep(RECENTLY)).await.is_some() {
         let is_behind = is_disk_behind(&stats);
         if is_behind && was_behind {
-            tracing::error!("the disk of this node does not take what is written");
+            tracing::error!("the disk of this node does not complete writes");
             hand_over(&raft, |_| true).await;
         }
         was_behind = is_behind;

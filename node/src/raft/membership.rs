@@ -218,7 +218,7 @@ impl Membership {
             .metrics(majority, "a majority of the new voters")
             .await;
         answered.map(drop).map_err(|_| {
-            let detail = "no majority of the voters would answer after it; start what is down, or remove that first";
+            let detail = "the change would lose quorum; start what is down, or remove that first";
             MembershipError::Refused(detail.to_owned())
         })
     }
@@ -230,8 +230,8 @@ impl Membership {
         let needed = self.inner.state.cluster_version();
         if found.understood() < needed {
             return Err(format!(
-                "its program supports cluster version {}, and the cluster is at {needed}; start the version of the program \
-                 that the members run",
+                "its binary supports cluster version {}, and the cluster is at {needed}; run the same version \
+                 as the members",
                 found.understood()
             ));
         }
@@ -255,7 +255,7 @@ impl Membership {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(RaftError::APIError(error))) => Err(self.was_begun(view, refused(error))),
             Ok(Err(RaftError::Fatal(fatal))) => Err(MembershipError::Unknown(fatal.to_string())),
-            Err(_) => Err(MembershipError::Unknown("no majority agreed in time".to_owned())),
+            Err(_) => Err(MembershipError::Unknown("no quorum confirmed it in time".to_owned())),
         }
     }
 
@@ -269,12 +269,12 @@ impl Membership {
             .membership_config
             .log_id();
         if error == MembershipError::NoLeader && now != view.log_id {
-            return MembershipError::Unknown("another node leads since it was begun".to_owned());
+            return MembershipError::Unknown("the leader changed during the operation".to_owned());
         }
         error
     }
 }
 
 fn not_taken() -> MembershipError {
-    MembershipError::Unknown("the leadership was offered and is not taken yet".to_owned())
+    MembershipError::Unknown("the leadership transfer has not completed yet".to_owned())
 }

@@ -31,7 +31,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 #[error(
     "the member at {member} knows that this node had the log up to index {known}, but its log ends at {own}: the volume was \
      restored from an old copy, or has lost what was written to it. A member that forgot may not vote. Empty the data \
-     folder, so that this node joins as a new member"
+     directory, so that this node joins as a new member"
 )]
 pub struct Forgotten {
     member: String,
@@ -125,7 +125,7 @@ impl OwnMemory {
         peers: Peers,
         ballot: Ballot,
     ) -> impl Future<Output = ()> + Send + 'static {
-        tracing::warn!("this node may not vote yet: too few members say whether it has forgotten anything");
+        tracing::warn!("this node may not vote yet: too few members have confirmed that its log is intact");
         raft.runtime_config().elect(false);
         async move {
             loop {

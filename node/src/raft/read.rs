@@ -31,7 +31,7 @@ pub enum ReadError {
         index: u64,
     },
     /// The entry was lost when the cluster was recovered.
-    #[error("log index {index} was lost when this cluster was recovered from an older one: read what there is now")]
+    #[error("log index {index} was lost when this cluster was recovered from an older one: read the current state")]
     Lost {
         /// The index that was asked for.
         index: u64,

@@ -52,7 +52,7 @@ impl Senders {
                 "the certificate is not that of node {from}, which is at {host}"
             )),
             None if self.state.was_removed(from) => Some(format!(
-                "node {from} is no member: it was removed from the cluster; empty its data folder, so that it can join as a new member"
+                "node {from} is no member: it was removed from the cluster; empty its data directory, so that it can join as a new member"
             )),
             // A node that is behind meets new members first as leaders or candidates: it must not refuse them.
             None if !self.knows_the_members(from) => None,

@@ -194,7 +194,7 @@ impl PeerService {
             return Ok(());
         }
         Err(Status::unavailable(
-            "this node does not know yet whether it has forgotten anything, and does not vote",
+            "this node does not vote until its log is confirmed intact",
         ))
     }
 

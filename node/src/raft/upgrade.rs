@@ -51,7 +51,7 @@ pub async fn run(
                 Ok(_) => tracing::info!(
                     from = version,
                     to = common,
-                    "the cluster version is raised; no member can go back to an older program"
+                    "the cluster version is raised; no member can be downgraded to an older binary"
                 ),
                 Err(error) => tracing::debug!(%error, "the cluster version cannot be raised now"),
             }

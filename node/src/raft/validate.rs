@@ -54,7 +54,7 @@ pub enum JudgeError {
     #[error(transparent)]
     Secret(#[from] SecretError),
     /// A schema is new, or much of it or of the values is to be looked at; only of [`Judge::hurried`].
-    #[error("the command takes long to judge")]
+    #[error("the command is slow to validate")]
     TakesLong,
 }
 

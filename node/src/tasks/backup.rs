@@ -52,10 +52,10 @@ pub struct BackupOptions {
 #[derive(Debug, thiserror::Error)]
 pub enum TakeError {
     /// There is no destination.
-    #[error("this node was started without --backup-url, so there is no place for backups")]
+    #[error("this node was started without --backup-url, so it has no backup destination")]
     NoDestination,
     /// One is being taken.
-    #[error("this node takes a backup already")]
+    #[error("a backup is already running on this node")]
     Busy,
     /// The cluster does not exist.
     #[error("the cluster is not initialised")]
@@ -64,7 +64,7 @@ pub enum TakeError {
     #[error(transparent)]
     Source(#[from] BackupError),
     /// A file of the volume is not what was written: nothing could be restored from it.
-    #[error("{} on the volume of this node is damaged; empty its data folder, so that it joins as a new member", path.display())]
+    #[error("{} on the volume of this node is damaged; empty its data directory, so that it joins as a new member", path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
@@ -141,7 +141,7 @@ impl Backups {
             tracing::warn!(
                 place,
                 error = with_causes(&error),
-                "what there is of a backup that failed cannot be removed"
+                "cannot remove the files of a failed backup"
             );
         }
         match &taken {

@@ -26,7 +26,7 @@ static TRACER: OnceLock<SdkTracer> = OnceLock::new();
 #[derive(Debug, thiserror::Error)]
 pub enum SpansError {
     /// Another protocol is asked for.
-    #[error("{variable} is {value:?}; this program speaks grpc")]
+    #[error("{variable} is {value:?}; only grpc is supported")]
     Protocol {
         /// The variable.
         variable: &'static str,

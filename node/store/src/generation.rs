@@ -26,7 +26,7 @@ use crate::record_headers::{self, DamagedHeader};
 pub enum ReadError {
     /// RocksDB failed.
     #[error(
-        "failed to read the state; if it is damaged, empty the data folder, so that this node joins as a new member"
+        "failed to read the state; if it is damaged, empty the data directory, so that this node joins as a new member"
     )]
     Access(#[source] rocksdb::Error),
     /// This process, or the system, has as many open files as it may have.
@@ -36,7 +36,7 @@ pub enum ReadError {
     TooManyFiles(#[source] rocksdb::Error),
     /// A row cannot be decoded.
     #[error(
-        "failed to decode a row of the state with prefix {prefix:#04x}; if it is damaged, empty the data folder, so that this node joins as a new member"
+        "failed to decode a row of the state with prefix {prefix:#04x}; if it is damaged, empty the data directory, so that this node joins as a new member"
     )]
     Decode {
         /// First byte of the row's key.
@@ -47,7 +47,7 @@ pub enum ReadError {
     },
     /// A row that another one points to is not there.
     #[error(
-        "a row of the state with prefix {prefix:#04x} is missing; empty the data folder, so that this node joins as a new member"
+        "a row of the state with prefix {prefix:#04x} is missing; empty the data directory, so that this node joins as a new member"
     )]
     Missing {
         /// First byte of the row's key.

@@ -20,7 +20,7 @@ pub(crate) const LOCK: &str = "LOCK";
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// Another process uses the folder.
-    #[error("another process uses {}; two nodes on one data folder would destroy it", folder.display())]
+    #[error("another process uses {}; two nodes on one data directory would destroy it", folder.display())]
     Locked {
         /// The data folder.
         folder: PathBuf,
@@ -36,7 +36,7 @@ pub enum IdentityError {
     },
     /// The file is damaged or from another format.
     #[error(
-        "failed to read {}; if it is damaged, restore it, or empty the data folder so that the node joins as a new member",
+        "failed to read {}; if it is damaged, restore it, or empty the data directory so that the node joins as a new member",
         path.display()
     )]
     Unreadable {
@@ -48,7 +48,7 @@ pub enum IdentityError {
     },
     /// The node has data but no identity.
     #[error(
-        "{} is missing although the data folder is not empty; restore the file, or empty the folder so that the node \
+        "{} is missing although the data directory is not empty; restore the file, or empty the directory so that the node \
          joins as a new member",
         path.display()
     )]
@@ -60,7 +60,7 @@ pub enum IdentityError {
     #[error("failed to draw a random node id: {0}")]
     Random(getrandom::Error),
     /// The node belongs to another cluster.
-    #[error("this node belongs to cluster {own} and cannot join {other}; empty its data folder first")]
+    #[error("this node belongs to cluster {own} and cannot join {other}; empty its data directory first")]
     OtherCluster {
         /// The cluster it belongs to.
         own: ClusterId,
@@ -80,7 +80,7 @@ pub(crate) struct FolderLock {
 impl Drop for FolderLock {
     fn drop(&mut self) {
         if let Err(error) = self.file.unlock() {
-            tracing::warn!(%error, "the data folder stays locked until its lock file is closed");
+            tracing::warn!(%error, "the data directory stays locked until its lock file is closed");
         }
     }
 }

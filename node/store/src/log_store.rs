@@ -95,7 +95,7 @@ pub enum OpenLogError {
     /// It has forgotten something.
     #[error(
         "{complaint}: a part of the log is gone, and a member that forgot may not vote. Put the missing files back, or \
-         empty the data folder, so that this node joins as a new member"
+         empty the data directory, so that this node joins as a new member"
     )]
     BehindFloor {
         /// What is missing.

@@ -41,7 +41,7 @@ pub enum OpenError {
         source: io::Error,
     },
     /// The volume has no room for the files that a start makes.
-    #[error("the volume of {} is full; give it more room, and delete nothing in that folder: this node then goes on where it was", folder.display())]
+    #[error("the volume of {} is full; expand it, and delete nothing in that directory: this node then resumes", folder.display())]
     Full {
         /// The folder.
         folder: PathBuf,
@@ -52,7 +52,7 @@ pub enum OpenError {
     /// The durability floor.
     #[error(
         "failed to read {}, which says what this node has acknowledged; if a newer version of the program wrote it, start \
-         that one; if it is damaged, restore it, or empty the data folder, so that this node joins as a new member",
+         that one; if it is damaged, restore it, or empty the data directory, so that this node joins as a new member",
         path.display()
     )]
     Floor {
@@ -67,12 +67,12 @@ pub enum OpenError {
     Log(#[from] OpenLogError),
     /// The state or its snapshot.
     #[error(
-        "failed to open the state of this node; if its files are damaged, empty the data folder, so that it joins as a new \
+        "failed to open the state of this node; if its files are damaged, empty the data directory, so that it joins as a new \
          member"
     )]
     State(#[source] SnapshotError),
     /// A recovery did not end.
-    #[error("a recovery or restore of {} was interrupted; run `confman-node recover` or `restore` again as before, it goes on where it was", folder.display())]
+    #[error("a recovery or restore of {} was interrupted; run `confman-node recover` or `restore` again with the same arguments to resume it", folder.display())]
     Recovering {
         /// The folder.
         folder: PathBuf,
@@ -83,7 +83,7 @@ pub enum OpenError {
     /// The state ends before the log begins.
     #[error(
         "the state of this node ends at {applied}, but its log was purged up to {purged}: what lies between is gone; \
-         empty the data folder, so that this node joins as a new member"
+         empty the data directory, so that this node joins as a new member"
     )]
     StateBehindLog {
         /// End of the state.

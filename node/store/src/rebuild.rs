@@ -54,7 +54,7 @@ pub struct Rebuilt {
 #[derive(Debug, thiserror::Error)]
 pub enum RebuildError {
     /// The folder is in use.
-    #[error("{} is not empty; what is rebuilt needs an empty folder", folder.display())]
+    #[error("{} is not empty; a rebuild needs an empty directory", folder.display())]
     NotEmpty {
         /// The folder.
         folder: PathBuf,

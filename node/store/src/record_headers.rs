@@ -14,7 +14,7 @@ const RECYCLABLE_TYPES: [u8; 6] = [5, 6, 7, 8, 11, 131];
 
 /// A file has a record that was never written so.
 #[derive(Debug, thiserror::Error)]
-#[error("{} is damaged; empty the data folder, so that this node joins as a new member", .0.display())]
+#[error("{} is damaged; empty the data directory, so that this node joins as a new member", .0.display())]
 pub struct DamagedHeader(PathBuf);
 
 /// Refuses the database in `folder` if RocksDB would never finish opening it. What cannot be read is for RocksDB to report.

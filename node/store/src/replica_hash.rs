@@ -36,7 +36,7 @@ impl Default for ReplicaHash {
 #[derive(Debug, thiserror::Error)]
 #[error(
     "this node has come to another state than the majority of the members: its hash of the entries up to index {index} is \
-     {own}, theirs {agreed}. Its state cannot be trusted. Empty the data folder, so that this node joins as a new member"
+     {own}, theirs {agreed}. Its state cannot be trusted. Empty the data directory, so that this node joins as a new member"
 )]
 pub(super) struct Diverged {
     index: u64,

@@ -85,7 +85,7 @@ pub enum SnapshotError {
     },
     /// `CURRENT` names no generation, and there is more than one.
     #[error(
-        "{} is missing or damaged, so it is unknown which state is the live one; empty the data folder, so that this \
+        "{} is missing or damaged, so it is unknown which state is the live one; empty the data directory, so that this \
          node joins as a new member",
         path.display()
     )]
@@ -327,7 +327,7 @@ impl SnapshotChunks {
 /// A file of this node is not what was written.
 fn damaged(path: &Path) -> io::Error {
     let detail = format!(
-        "{} is damaged; empty the data folder of this node, so that it joins as a new member",
+        "{} is damaged; empty the data directory of this node, so that it joins as a new member",
         path.display()
     );
     io::Error::new(io::ErrorKind::InvalidData, detail)

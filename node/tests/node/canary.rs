@@ -204,7 +204,7 @@ async fn a_backup_has_no_secret_and_what_is_restored_from_it_opens_with_the_same
         ("second", "is not among the sealing keys"),
         (
             "first",
-            "the sealing key has the name of the one that sealed it, and is another",
+            "it was encrypted with a different sealing key of the same name",
         ),
     ] {
         seal_with(&new, name, 8);

@@ -101,7 +101,7 @@ async fn two_replicas_that_differ_say_so_until_the_third_is_back_and_decides() {
     let victim = damage_a_follower(&mut cluster).await;
     cluster.start_node(victim);
     eventually("the leader says that replicas differ", async || {
-        let says = |node| cluster.log(node).contains("no majority says which is right");
+        let says = |node| cluster.log(node).contains("no quorum agrees on a state");
         (0..3).any(says).then_some(()).ok_or("nobody does")
     })
     .await;

@@ -54,7 +54,7 @@ async fn wait_written(cluster: &Cluster, node: u8, key: &str, value: &str) {
 /// Waits until clients are sent to the other nodes because of the disk of this one.
 async fn wait_left_out(cluster: &Cluster, node: u8) {
     let readiness = cluster.health(node, "/ready");
-    readiness.until(503, "the disk of this node hangs").await;
+    readiness.until(503, "the disk of this node is stalled").await;
     for other in (0..3).filter(|other| *other != node) {
         cluster.wait_ready(other).await;
     }

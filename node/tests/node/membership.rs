@@ -48,7 +48,7 @@ pub(crate) async fn join(cluster: &mut Cluster, asked: u8, node: u8) {
 async fn wait_refused(cluster: &Cluster, node: u8) {
     let body = json!({"add": cluster.peer_address(node)});
     let joining = cluster.api(0).post(MEMBERSHIP, body);
-    joining.until(409, "empty its data folder").await;
+    joining.until(409, "empty its data directory").await;
 }
 
 async fn leave(cluster: &mut Cluster, asked: u8, node: u8) {
@@ -270,11 +270,7 @@ async fn a_change_that_would_not_end_or_names_nobody_is_refused_with_the_reason(
     let given_away = post(&cluster, leader, MEMBERSHIP, &json!({"remove": other})).await;
     let problem = given_away.problem();
     assert_eq!(problem.kind(), Some(ProblemType::Conflict), "{}", problem.detail);
-    assert!(
-        problem.detail.contains("no majority of the voters"),
-        "{}",
-        problem.detail
-    );
+    assert!(problem.detail.contains("would lose quorum"), "{}", problem.detail);
     let offered = post(&cluster, leader, "/admin/transfer-leader", &json!({"to": dead_id})).await;
     assert_eq!(offered.status, 409, "a dead node takes no leadership: {}", offered.text);
     assert_eq!(status(&cluster, leader).await.members.len(), 3);

@@ -66,7 +66,7 @@ async fn expect_replicas_to_agree(cluster: &Cluster) {
         .await;
         let log = cluster.log(node);
         assert!(
-            !log.contains("replicas differ") && !log.contains("another state"),
+            !log.contains("replicas have diverged") && !log.contains("another state"),
             "{log}"
         );
     }

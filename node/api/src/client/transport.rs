@@ -373,7 +373,7 @@ fn foreign_problem(status: StatusCode) -> Problem {
         type_uri: "about:blank".to_owned(),
         title: status.canonical_reason().unwrap_or("unknown status").to_owned(),
         status: status.as_u16(),
-        detail: "the answer is no problem of Confman".to_owned(),
+        detail: "the response is not a Confman problem document".to_owned(),
         instance: None,
         trace_id: None,
         field: None,

@@ -27,7 +27,7 @@ export async function reviewStory(ada: Page, bob: Page, namespace: string): Prom
   await submit(ada, namespace, { [HOST]: "db-1", [POOL]: "small" }, "Add the database");
 
   // Ada cannot approve her own request.
-  await expect(region(ada, "Your review")).toContainText("had a hand in this change");
+  await expect(region(ada, "Your review")).toContainText("contributed to this change");
   await expect(button(ada, "Approve")).toBeDisabled();
   await expect(region(ada, "Reviewers")).toContainText("bob");
 

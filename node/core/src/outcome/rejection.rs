@@ -27,8 +27,8 @@ pub enum Rejection {
     },
     /// Some member may run a program that does not understand the command yet.
     #[error(
-        "this needs cluster version {needed}, and the cluster is at {version}: it goes on by itself some time after every \
-         member was upgraded"
+        "this needs cluster version {needed}, and the cluster is at {version}: it advances automatically after every member \
+         is upgraded"
     )]
     NewerClusterVersion {
         /// The version that the command came with.
@@ -66,10 +66,10 @@ pub enum Rejection {
     #[error("the requester stamp was already used by another request")]
     StampReplayed,
     /// The governance stamp does not follow the current one.
-    #[error("the governance stamp does not follow the one in force; it must be stamped anew")]
+    #[error("the governance stamp does not follow the current one; stamp the object again")]
     StaleGovernanceStamp,
     /// Governance may only be tightened without another admin's agreement.
-    #[error("loosening governance needs the agreement of another admin: {detail}")]
+    #[error("loosening governance needs the approval of another admin: {detail}")]
     LooseningNeedsApproval {
         /// Which setting would loosen.
         detail: String,
@@ -140,7 +140,9 @@ pub enum Rejection {
         namespace: NamespacePath,
     },
     /// Four-eyes: the requester, or someone it was made on behalf of, reviewed their own change.
-    #[error("{principal} had a hand in this change and cannot approve it; who asked for it can withdraw it")]
+    #[error(
+        "{principal} contributed to this change and cannot approve it; ask another reviewer, or the requester can withdraw it"
+    )]
     SelfApproval {
         /// Who.
         principal: Principal,
@@ -191,7 +193,7 @@ pub enum Rejection {
         expected: u64,
     },
     /// `If-Match` or `If-None-Match` did not hold.
-    #[error("the present value is another than expected")]
+    #[error("precondition failed: read the current value and retry")]
     PreconditionFailed,
     /// Direct writes are off in this namespace.
     #[error("{namespace} requires approval; submit a publish request")]
@@ -201,7 +203,7 @@ pub enum Rejection {
     },
     /// The people in this decision log in through different realms, and it is not known who is who.
     #[error(
-        "{principal} logs in through another realm than the others here; map the logins of one person to each other in \
+        "{principal} logs in through a different realm than the others here; map the logins of one person to each other in \
          the identity settings of /"
     )]
     UnmappedIdentity {
@@ -291,7 +293,7 @@ pub enum Rejection {
     VerdictOutdated,
     /// A plain secret in an object is in too many places already.
     #[error(
-        "{key} is a secret, which no object may hold: ask with `kubectl confman submit --draft`, or write a draft over HTTP (PUT \
+        "{key} is a secret, which no object may hold: submit it with `kubectl confman submit --draft`, or write a draft over HTTP (PUT \
          /api/v1/drafts) and name its digest, or give the address of the secret as secretRef. Replace the secret that was in the object"
     )]
     PlainSecretInObject {

@@ -67,7 +67,7 @@ async fn receive(call: &Call, body: Body) -> Result<Bytes, Problem> {
         .get(CONTENT_ENCODING)
         .is_some_and(|encoding| encoding != "identity")
     {
-        let detail = "bodies are taken as they are, not compressed";
+        let detail = "compressed bodies are not supported";
         return Err(Problem::new(ProblemType::UnsupportedMediaType, detail)
             .field("Content-Encoding")
             .limit("identity"));

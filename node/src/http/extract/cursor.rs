@@ -35,7 +35,7 @@ pub fn decode_key(call: &Call) -> Result<Option<ConfigKey>, Problem> {
 
 /// The problem of a cursor that belongs to another query.
 pub fn foreign() -> Problem {
-    bad_parameter("cursor", "is not one that this query was answered with").limit("nextCursor")
+    bad_parameter("cursor", "was not returned by this query").limit("nextCursor")
 }
 
 /// Digest of path and query, without what may differ from page to page.

@@ -95,7 +95,7 @@ impl Work {
 }
 
 fn overloaded() -> Problem {
-    let detail = "the node works on as many requests as it may at once; nothing was done";
+    let detail = "the node is at its limit of concurrent requests; nothing was done";
     Problem::new(ProblemType::Overloaded, detail).limit(limits::REQUESTS.text())
 }
 

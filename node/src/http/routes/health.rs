@@ -35,7 +35,7 @@ pub async fn ready(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let initialised = app.reader.state().cluster().is_some();
     let mut reason = not_ready(&app.raft, initialised, app.started.elapsed());
     if reason.is_none() && is_left_behind_by_its_disk(&app.stats, app.reader.committed()) {
-        reason = Some("the disk of this node hangs, and the other nodes go on without it");
+        reason = Some("the disk of this node is stalled, and the other nodes continue without it");
     }
     if app.stopping.is_cancelled() {
         reason = Some("this node is stopping");

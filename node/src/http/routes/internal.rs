@@ -223,7 +223,7 @@ pub async fn act(app: &App, call: &Call, body: Body) -> Result<Response<Body>, P
             let withdrawal: WithdrawRequest = body::read_json(call, body).await?;
             same_id(&id, &withdrawal.request_id)?;
             if matches!(withdrawal.cause, WithdrawCause::ByActor(_)) {
-                let detail = "the operator relays stamps, and speaks for nobody";
+                let detail = "the operator only relays stamps and cannot act as a user";
                 return Err(Problem::new(ProblemType::InvalidBody, detail).field("cause"));
             }
             propose(app, Command::WithdrawRequest(withdrawal), origin).await
@@ -246,7 +246,7 @@ pub async fn act(app: &App, call: &Call, body: Body) -> Result<Response<Body>, P
 /// The decision is in the stamp: the person's word, not the courier's.
 fn review_command(body: ReviewRequest) -> Result<Command, Problem> {
     let Review::Stamped(signed) = &body.review else {
-        let detail = "the operator relays stamps, and speaks for nobody";
+        let detail = "the operator only relays stamps and cannot act as a user";
         return Err(Problem::new(ProblemType::InvalidBody, detail).field("review"));
     };
     match signed.statement.decision {

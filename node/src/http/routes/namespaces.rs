@@ -113,7 +113,7 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     };
     if dry_run {
         if part != Part::Schema {
-            let detail = "only a schema can be tried: PUT …:schema?dryRun=true";
+            let detail = "only a schema supports a dry run: PUT …:schema?dryRun=true";
             return Err(Problem::new(ProblemType::InvalidParameter, detail).field("dryRun"));
         }
         check_may_read_schema(app, call, &path, &settings)?;

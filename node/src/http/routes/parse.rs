@@ -38,7 +38,7 @@ pub async fn parse(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     let permit = call.pausing(async {
         let permit = timeout(limits::LEADER_WAIT.time(), Arc::clone(&app.parses).acquire_owned()).await;
         permit.ok().and_then(Result::ok).ok_or_else(|| {
-            let detail = "the node parses as many files as it may at once";
+            let detail = "the node is at its limit of concurrent file parses";
             Problem::new(ProblemType::Overloaded, detail).limit(limits::PARSES.text())
         })
     });

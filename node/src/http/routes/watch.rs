@@ -139,11 +139,11 @@ pub(super) fn take_place(app: &App, principal: &Principal) -> Result<Place, Prob
     taken.map_err(|refused| match refused {
         Refused::Node => Problem::new(
             ProblemType::Overloaded,
-            "the node has as many watches as it may; try another one",
+            "the node is at its watch limit; try another node",
         )
         .limit(limits.of(refused).text()),
         Refused::Principal => {
-            let detail = "the caller has as many watches on this node as one principal may";
+            let detail = "the caller is at the per-principal watch limit of this node";
             Problem::new(ProblemType::RateLimited, detail).limit(limits.of(refused).text())
         }
     })

@@ -34,7 +34,7 @@ impl<S> Patient<S> {
         let limit = self.limit;
         let standstill = self.standstill.get_or_insert_with(|| Box::pin(sleep(limit)));
         standstill.as_mut().poll(context).map(|()| {
-            let text = "the client takes nothing of its answer";
+            let text = "the client is not reading the response";
             Err(io::Error::new(io::ErrorKind::TimedOut, text))
         })
     }

@@ -46,7 +46,7 @@ pub(super) fn refused(error: ClientWriteError<TypeConfig>) -> MembershipError {
         ClientWriteError::LogEntryDiscarded(_) => MembershipError::Unknown(error.to_string()),
         ClientWriteError::ChangeMembershipError(error) => MembershipError::Refused(error.to_string()),
         ClientWriteError::PreconditionFailed(_) => {
-            MembershipError::Refused("the membership has just changed; ask again".to_owned())
+            MembershipError::Refused("the membership has just changed; retry".to_owned())
         }
     }
 }

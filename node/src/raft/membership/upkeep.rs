@@ -25,7 +25,7 @@ impl Membership {
             if let Ok(_turn) = self.inner.one_at_a_time.try_lock()
                 && let Err(error) = self.step().await
             {
-                tracing::warn!(%error, "the membership cannot be looked after");
+                tracing::warn!(%error, "cannot reconcile the membership");
             }
         }
     }
@@ -93,7 +93,7 @@ impl Membership {
                 found = found.node_id,
                 address,
                 "a node that is no member is at the address of a silent member, and its volume is not empty: empty its data \
-                 folder so that it can take the place"
+                 directory so that it can take the place"
             );
         }
     }

@@ -76,7 +76,7 @@ impl Proposer {
             match judging.await {
                 Ok(Ok(answer)) => answer.await,
                 Ok(Err(Unjudged::Answered(attempt))) => attempt,
-                Ok(Err(Unjudged::TakesLong)) | Err(_) => Attempt::Unknown("a write cannot be judged".to_owned()),
+                Ok(Err(Unjudged::TakesLong)) | Err(_) => Attempt::Unknown("a write cannot be validated".to_owned()),
             }
         });
         judging.map(|attempt| attempt.unwrap_or_else(|_| Attempt::Unknown("the node is stopping".to_owned())))
@@ -104,7 +104,7 @@ impl Proposer {
             Err(JudgeError::TakesLong) => Err(Unjudged::TakesLong),
             Err(JudgeError::Refused(rejection)) => Err(Attempt::applied(judge.applied(), Some(Err(rejection))))?,
             Err(error @ (JudgeError::State(_) | JudgeError::Secret(_))) => {
-                tracing::error!(error = with_causes(&error), "a command cannot be judged");
+                tracing::error!(error = with_causes(&error), "a command cannot be validated");
                 Err(Attempt::Unknown(error.to_string()))?
             }
         }

@@ -52,7 +52,7 @@ impl fmt::Debug for Destination {
 pub enum DestinationError {
     /// Not a URL of a place.
     #[error(
-        "{url:?} is no place for backups: {detail}. Give file:///FOLDER, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or \
+        "{url:?} is not a valid backup destination: {detail}. Give file:///FOLDER, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or \
          az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX"
     )]
     Url {
@@ -116,7 +116,7 @@ impl Destination {
             return if folder.starts_with('/') {
                 Ok(Self::Folder(PathBuf::from(folder)))
             } else {
-                Err(refused("the path of a folder begins with /"))
+                Err(refused("a directory path must begin with /"))
             };
         }
         let (connect, rest): (clients::Connect, _) = match url.split_once("://") {

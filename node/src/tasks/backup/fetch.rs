@@ -49,7 +49,7 @@ pub enum FetchError {
     },
     /// A newer program made it.
     #[error(
-        "the backup {name} has format {found}, this program knows {}: use the program that made it, {version}, or a newer one",
+        "the backup {name} has format {found}, this binary supports {}: use the version that made it, {version}, or a newer one",
         BackupManifest::FORMAT
     )]
     Format {
@@ -189,6 +189,6 @@ mod tests {
         let refused = find(&place, &Wanted::default()).await.expect_err("it is refused");
         let refused = refused.to_string();
         assert!(refused.contains("the backup newer has format 2"), "{refused}");
-        assert!(refused.contains("use the program that made it, 9.8.7"), "{refused}");
+        assert!(refused.contains("use the version that made it, 9.8.7"), "{refused}");
     }
 }

@@ -34,7 +34,7 @@ const MAX_TOKEN_BYTES: usize = 1024;
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
     /// No folder of secrets is set.
-    #[error("no folder of webhook secrets is set")]
+    #[error("no webhook secrets directory is set")]
     NoFolder,
     /// The file is missing or cannot be read.
     #[error("the file cannot be read")]

@@ -20,7 +20,7 @@ pub enum LogError {
     /// RocksDB cannot open it: a damaged or missing file, or no access.
     #[error(
         "failed to open the log; if a file of it is damaged or gone, this node may have forgotten what it acknowledged: \
-         empty its data folder, so that it joins as a new member"
+         empty its data directory, so that it joins as a new member"
     )]
     Open(#[source] rocksdb::Error),
     /// RocksDB must not try to.
@@ -28,7 +28,7 @@ pub enum LogError {
     Header(#[from] DamagedHeader),
     /// RocksDB cannot read or write it.
     #[error(
-        "failed to access the log; if it is damaged, empty the data folder, so that this node joins as a new member"
+        "failed to access the log; if it is damaged, empty the data directory, so that this node joins as a new member"
     )]
     Access(#[source] rocksdb::Error),
     /// A record of it cannot be decoded.
@@ -51,7 +51,7 @@ pub enum LogError {
     },
     /// An entry that must be there is not.
     #[error(
-        "entry {index} of the log is missing; empty the data folder of this node, so that it joins as a new member"
+        "entry {index} of the log is missing; empty the data directory of this node, so that it joins as a new member"
     )]
     Hole {
         /// Its index.

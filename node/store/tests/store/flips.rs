@@ -228,7 +228,7 @@ fn damage(folder: &Path, random: &mut SmallRng) -> String {
 fn complaint(found: &Result<Found, String>, sound: &Found) -> Option<String> {
     let found = match found {
         Ok(found) => found,
-        Err(refused) if refused.contains("data folder") => return None,
+        Err(refused) if refused.contains("data directory") => return None,
         Err(refused) => return Some(format!("it does not say what to do: {refused}")),
     };
     if found.vote != sound.vote {

@@ -40,7 +40,7 @@ fn said(app: &App, KeyTarget { namespace, key }: &KeyTarget) -> Result<EntryMeta
 pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let path = target::behind(call.path(), PREFIX);
     let target = target::suffixed_key(path, SUFFIX)?.ok_or_else(|| {
-        let detail = "only what is said about a key is patched: the path must end with :meta";
+        let detail = "only a key's metadata can be patched: the path must end with :meta";
         Problem::new(ProblemType::InvalidPath, detail)
             .field("path")
             .limit("…/{key}:meta")
@@ -69,6 +69,6 @@ pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Bod
             Err(problem) => return Err(problem),
         }
     }
-    let detail = "others change what is said about this key all the time; nothing was written, try again";
+    let detail = "concurrent updates keep changing this key's metadata; nothing was written, try again";
     Err(Problem::new(ProblemType::Conflict, detail))
 }

@@ -99,7 +99,7 @@ fn digest(decided: Decision, given: Option<Digest>, request: &PublishRequest) ->
         (_, Some(digest)) => Ok(digest),
         (Decision::Reject | Decision::Withdraw, None) => Ok(request.digest),
         (Decision::Approve | Decision::Publish | Decision::Undo, None) => {
-            let detail = "digest is missing: name the content that you have seen, as the request's digest says";
+            let detail = "digest is missing: set it to the digest of the request that you reviewed";
             Err(Problem::new(ProblemType::InvalidBody, detail).field("digest"))
         }
     }
