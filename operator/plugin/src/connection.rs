@@ -128,7 +128,7 @@ impl Connection {
         let loaded = kubeconfig::load(options.kubeconfig.as_deref(), options.context.as_deref());
         let mut config = loaded.map_err(|error| {
             Kind::Usage.because(format!(
-                "there is no Kubernetes to work with: {}.\nSet KUBECONFIG, or name one with --kubeconfig and --context. \
+                "no Kubernetes cluster is configured: {}.\nSet KUBECONFIG, or name one with --kubeconfig and --context. \
                  Some commands work without it, given --url and --token or --api-key",
                 with_causes(&*error)
             ))
@@ -190,8 +190,8 @@ impl Connection {
     pub(crate) async fn request(&self, name: &str) -> Result<PublishRequest, Failure> {
         if name.contains('/') {
             return Err(Kind::Usage.because(format!(
-                "{name} is no name of a publish request. Looser governance is read with `{KUBECTL_CONFMAN} review {name}`; who asked for \
-                 it takes it back by writing the old spec again"
+                "{name} is not a publish request name. Looser governance is read with `{KUBECTL_CONFMAN} review {name}`; its requester \
+                 withdraws it by reapplying the previous spec"
             )));
         }
         let found = self.api::<PublishRequest>().get_opt(name).await;

@@ -76,8 +76,8 @@ pub(crate) fn report(result: Result<(), Failure>) -> ExitCode {
 pub(crate) fn kubernetes(what: &str, error: &kube::Error) -> Failure {
     let kube::Error::Api(status) = error else {
         return Kind::Fault.because(format!(
-            "cannot {what}: the API server does not answer: {}\nIs `kubectl cluster-info` answered? Otherwise choose another \
-             one with --context",
+            "cannot {what}: the API server does not answer: {}\nCheck `kubectl cluster-info`, or choose another \
+             cluster with --context",
             with_causes(error)
         ));
     };
@@ -91,8 +91,8 @@ pub(crate) fn kubernetes(what: &str, error: &kube::Error) -> Failure {
              URL of a node with --url"
         )),
         403 if said.contains(" cannot ") => Kind::Refused.because(format!(
-            "cannot {what}: {said}.\nAsk for a role: confman-view to look, confman-edit to ask for changes, confman-reviewer to \
-             review those of others, confman-governor to decide about looser governance"
+            "cannot {what}: {said}.\nAsk for a role: confman-view to read, confman-edit to submit changes, confman-reviewer to \
+             review those of others, confman-governor to review looser governance"
         )),
         404 if said.contains("could not find the requested resource") || said.contains("page not found") => Kind::NotFound
             .because(format!(
@@ -121,6 +121,6 @@ mod tests {
             assert!(advice(&said).contains("the role confman-reach-nodes"), "{resource}");
         }
         let said = r#"publishrequests.confman.io is forbidden: User "ada" cannot list resource "publishrequests""#;
-        assert!(advice(said).contains("confman-view to look"));
+        assert!(advice(said).contains("confman-view to read"));
     }
 }

@@ -213,8 +213,8 @@ impl Change {
     fn checked(address: &str, pending: &PendingGovernance, found: &PublishRequestView) -> Result<Self, Failure> {
         if found.digest.to_string() != pending.digest {
             return Err(Kind::Alarm.because(format!(
-                "{address}: its status asks to agree to {}, but publish request {} is {}.\nSomebody or something has altered it. \
-                 Approve nothing, and tell those who look after the cluster",
+                "{address}: its status requests approval of {}, but publish request {} is {}.\nSomebody or something has altered it. \
+                 Approve nothing, and tell the cluster's administrators",
                 pending.digest, pending.request_id, found.digest
             )));
         }

@@ -157,12 +157,12 @@ impl Nodes {
                 kind.because(format!("cannot {what}: {}", self.unknown(error, &said)))
             }
             Some(404) => Kind::NotFound.because(format!(
-                "cannot {what}: {said}.\nIt does not exist, or you hold no role there: what one may not read is answered as if it \
-                 were not there"
+                "cannot {what}: {said}.\nIt does not exist, or you hold no role there: what you may not read is reported \
+                 as not found"
             )),
             Some(400..=499) => Kind::Refused.because(format!("cannot {what}: {said}")),
             Some(_) | None => Kind::Fault.because(format!(
-                "cannot {what}: {said}.\n`{KUBECTL_CONFMAN} status` says how the cluster does"
+                "cannot {what}: {said}.\n`{KUBECTL_CONFMAN} status` shows the cluster's health"
             )),
         }
     }
@@ -186,7 +186,7 @@ impl Nodes {
                  be of another cluster"
             ),
             Credential::Token(_) => format!(
-                "the nodes of {cluster} refuse the token: {said}.\nIt may have ended, or be for another audience; `kubectl confman` \
+                "the nodes of {cluster} refuse the token: {said}.\nIt may have expired, or be for another audience; `kubectl confman` \
                  takes another one in CONFMAN_TOKEN"
             ),
         }
@@ -321,7 +321,7 @@ async fn ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<String, 
         }
     }
     Err(Kind::Fault.because(format!(
-        "no node of {name} is ready: `{KUBECTL_CONFMAN} status` says how the cluster does"
+        "no node of {name} is ready: `{KUBECTL_CONFMAN} status` shows the cluster's health"
     )))
 }
 

@@ -194,8 +194,8 @@ pub(crate) enum Checked {
 pub(crate) fn check(object: &PublishRequest, namespace: &ConfigNamespace) -> Result<Checked, Failure> {
     let alarm = |why: String| {
         Kind::Alarm.because(format!(
-            "publish request {}: {why}.\nSomebody or something has altered it. Approve nothing, and tell those who look after the \
-             cluster",
+            "publish request {}: {why}.\nSomebody or something has altered it. Approve nothing, and tell the cluster's \
+             administrators",
             object.name_any()
         ))
     };

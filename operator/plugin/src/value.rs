@@ -133,7 +133,7 @@ pub(crate) fn declared(place: &Place) -> Result<(String, String), Failure> {
     let key = place.key()?.to_string();
     let Some((object, _)) = &place.object else {
         return Err(Kind::NotFound.because(format!(
-            "{}: no ConfigNamespace in this Kubernetes namespace declares {}, so there is nobody to ask here.\n\
+            "{}: no ConfigNamespace in this Kubernetes namespace declares {}, so no request can be submitted here.\n\
              `{KUBECTL_CONFMAN} status` lists those that are; -n chooses another Kubernetes namespace",
             place.path(),
             place.namespace

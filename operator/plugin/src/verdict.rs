@@ -96,7 +96,7 @@ pub(crate) async fn follow<K: Object>(
     };
     waited.unwrap_or_else(|_| {
         Err(Kind::Unfinished.because(format!(
-            "this takes longer than was waited for: {}.\n`{KUBECTL_CONFMAN} {advice}` says what it waits for",
+            "timed out waiting: {}.\n`{KUBECTL_CONFMAN} {advice}` says what it waits for",
             progress.last()
         )))
     })
@@ -155,7 +155,7 @@ fn of_step(
         ("Withdrawn", Decision::Withdraw) => Some(Ok(format!("{name}: withdrawn"))),
         ("Approved", _) if let Some(held) = held(status) => Some(Ok(format!("{name}: {held}"))),
         ("Approved", _) => Some(Ok(format!(
-            "{name}: approved. A publisher puts it live: {} publish {name}",
+            "{name}: approved. A publisher can publish it: {} publish {name}",
             for_others(object)
         ))),
         ("PendingReview", _) => Some(Ok(format!(

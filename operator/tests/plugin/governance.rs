@@ -54,9 +54,9 @@ async fn another_admin_decides_about_looser_governance_after_reading_it() {
         "{screen}"
     );
     assert!(
-        screen.contains("rejected; what was in force still is") && code == Some(0),
+        screen.contains("rejected; the current settings still apply") && code == Some(0),
         "{code:?} {screen}"
     );
     let shown = run("kubectl confman withdraw namespace/payments");
-    assert_shows(&shown, 2, &["writing the old spec again"]);
+    assert_shows(&shown, 2, &["reapplying the previous spec"]);
 }

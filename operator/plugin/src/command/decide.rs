@@ -137,10 +137,10 @@ pub(super) fn is_read(read: Option<&str>, name: &str, digest: &str) -> Result<()
 fn agreed(object: &PublishRequest, namespace: &ConfigNamespace, read: Option<&str>) -> Result<String, Failure> {
     let name = object.name_any();
     if is_final(object) {
-        return Err(Kind::Refused.because(format!("{name} is {}: nothing can be decided any more", state(object))));
+        return Err(Kind::Refused.because(format!("{name} is {}: it can no longer be reviewed", state(object))));
     }
     if check(object, namespace)? == Checked::Elsewhere {
-        tell("The value is in the cluster and not in the object, so its digest was not computed anew.");
+        tell("The value is in the cluster and not in the object, so its digest was not recomputed.");
     }
     let digest = digest_of(object);
     is_read(read, &name, &digest)?;
@@ -158,7 +158,7 @@ pub(super) fn is_confirmed(decision: Decision, name: &str, digest: &str) -> Resu
     let word = decision.name().to_lowercase();
     if !io::stdin().is_terminal() {
         return Err(Kind::Usage.because(format!(
-            "nobody is here to answer. Read the change above, then say so:\n  {KUBECTL_CONFMAN} {word} {name} --yes --digest {digest}"
+            "cannot prompt without a terminal. Read the change above, then confirm:\n  {KUBECTL_CONFMAN} {word} {name} --yes --digest {digest}"
         )));
     }
     let mut answer = String::new();

@@ -169,7 +169,7 @@ pub(super) async fn submitted(
             Ok(())
         };
         let decided = timeout(wait.timeout.unwrap_or(Duration::MAX), decided).await;
-        let late = |_| Kind::Unfinished.because(format!("this takes longer than was waited for: {}", progress.last()));
+        let late = |_| Kind::Unfinished.because(format!("timed out waiting: {}", progress.last()));
         decided.map_err(late)??;
     }
     review::print_outcome(options, &request, None)

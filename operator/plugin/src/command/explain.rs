@@ -79,8 +79,8 @@ fn explain(object: &PublishRequest) -> Explanation {
             )
         }
         ("Superseded", None) => (
-            format!("{name} asks for what was published before under this name."),
-            "To ask for it again, submit it again.".to_owned(),
+            format!("{name} repeats a change already published under this name."),
+            "To publish it again, submit it again.".to_owned(),
         ),
         ("Rejected" | "Withdrawn" | "Superseded", why) => (
             format!(
@@ -90,12 +90,12 @@ fn explain(object: &PublishRequest) -> Explanation {
             "Change what was wrong and submit it again; this request stays as it is.".to_owned(),
         ),
         (_, Some(why)) => (
-            format!("The cluster does not take {name}: {why}."),
+            format!("The cluster refuses {name}: {why}."),
             "Nobody can approve it. Submit a request that is valid; this one can be deleted.".to_owned(),
         ),
         (_, None) => (
             not_accepted(&name, &status),
-            format!("{KUBECTL_CONFMAN} status says how the cluster does."),
+            format!("{KUBECTL_CONFMAN} status shows the cluster's health."),
         ),
     };
     Explanation {
@@ -109,7 +109,7 @@ fn waiting(object: &PublishRequest, status: &PublishRequestStatus) -> (String, S
     let name = object.name_any();
     if let Some(outdated) = outdated(status) {
         return (
-            format!("{name} is of the past: {outdated}."),
+            format!("{name} is outdated: {outdated}."),
             format!(
                 "{}: {} withdraw {name}, then submit it again",
                 requester(object),
@@ -118,11 +118,11 @@ fn waiting(object: &PublishRequest, status: &PublishRequestStatus) -> (String, S
         );
     }
     let who = match status.eligible_approvers.as_slice() {
-        [] => "Nobody holds the role to approve it: give publisher to somebody else than the requester".to_owned(),
+        [] => "Nobody holds the role to approve it: grant publisher to someone other than the requester".to_owned(),
         subjects => format!("{}: {} approve {name}", subjects.join(", "), for_others(object)),
     };
     (
-        format!("{name} waits for people: it has {} approvals.", approvals(status)),
+        format!("{name} is pending review: it has {} approvals.", approvals(status)),
         who,
     )
 }

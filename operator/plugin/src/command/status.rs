@@ -150,7 +150,7 @@ fn ready(conditions: &[Condition]) -> [Cell; 2] {
         ],
         None => [
             Cell::styled(if pending.is_some() { "Pending" } else { "Unknown" }, WAITING),
-            pending.unwrap_or("the operator has not said anything yet").into(),
+            pending.unwrap_or("the operator has not reported a status yet").into(),
         ],
     }
 }

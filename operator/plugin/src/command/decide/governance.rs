@@ -21,7 +21,7 @@ pub(super) async fn run<K: Governed>(
     decision: Decision,
 ) -> Result<(), Failure> {
     if !matches!(decision, Decision::Approve | Decision::Reject) {
-        return Err(Kind::Usage.because("governance is approved or rejected: it is in force once enough others agree"));
+        return Err(Kind::Usage.because("governance is approved or rejected: it applies once enough others approve"));
     }
     let object = connection.named::<K>(name).await?;
     let address = object.address();
@@ -82,14 +82,14 @@ fn verdict<K: Governed>(object: &K, person: &Person, decision: Decision, digest:
         }
         if decision == Decision::Approve && is_accepted(pending, standing.reviews, person) {
             let sentence =
-                format!("{address}: you agree, and another admin must, too; until then the old settings hold");
+                format!("{address}: you approved, and another admin must too; until then the old settings apply");
             return ControlFlow::Break(Ok(sentence));
         }
         return ControlFlow::Continue(format!("{address} waits for the cluster to count it"));
     }
     if standing.pending.is_some() {
         return ControlFlow::Break(Err(Kind::Refused.because(format!(
-            "{address}: something else waits by now.\nRead it: {KUBECTL_CONFMAN} review {address}"
+            "{address}: a different change is now pending.\nRead it: {KUBECTL_CONFMAN} review {address}"
         ))));
     }
     let stalled = standing
@@ -103,9 +103,9 @@ fn verdict<K: Governed>(object: &K, person: &Person, decision: Decision, digest:
             None => ControlFlow::Continue(format!("{address} is decided, and not in force yet")),
         },
         (_, true) => ControlFlow::Break(Err(Kind::Refused.because(format!(
-            "{address}: what it says is in force already: others have agreed, or it was written anew"
+            "{address}: its spec is already in force: others approved it, or it was edited"
         )))),
-        (_, false) => ControlFlow::Break(Ok(format!("{address}: rejected; what was in force still is"))),
+        (_, false) => ControlFlow::Break(Ok(format!("{address}: rejected; the current settings still apply"))),
     }
 }
 

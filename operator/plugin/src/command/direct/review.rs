@@ -201,7 +201,7 @@ pub(super) fn standing(request: &PublishRequestView) -> String {
         (RequestState::PendingReview, _) => format!("{id}: {}", approvals(request, " approvals")),
         (RequestState::Approved, _) if let Some(held) = held(request) => format!("{id}: approved; {held}"),
         (RequestState::Approved, _) => {
-            format!("{id}: approved. A publisher puts it live: {KUBECTL_CONFMAN} publish {id}")
+            format!("{id}: approved. A publisher can publish it: {KUBECTL_CONFMAN} publish {id}")
         }
         (RequestState::Published, _) if let Some(undone) = undone(request) => format!("{id}: {undone}"),
         (RequestState::Published, Some(version)) if request.key.is_some() => {
@@ -254,7 +254,7 @@ pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -
             return Err(Kind::Refused.because(format!("cannot undo {name}: {}", refusal.message)));
         }
     } else if request.state.is_final() {
-        return Err(Kind::Refused.because(format!("{name} is {}: nothing can be decided any more", request.state)));
+        return Err(Kind::Refused.because(format!("{name} is {}: it can no longer be reviewed", request.state)));
     }
     if given.asks {
         write(&describe(&request, Some(decision)))?;
