@@ -135,7 +135,7 @@ async fn upkeep(
             metrics.upkeep_failed();
             tracing::error!(
                 error = format!("{error:#}"),
-                "upkeep of the admission service failed; it is tried again"
+                "reconciling the admission service failed; retrying"
             );
         }
     }

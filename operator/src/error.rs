@@ -126,9 +126,9 @@ pub enum CourierError {
     #[error("read the courier's Secret")]
     Read(#[source] Box<kube::Error>),
     /// The Secret does not exist (yet), or lacks an entry.
-    #[error("Secret {0} with the courier's certificate is missing or incomplete")]
+    #[error("Secret {0} with the operator's client certificate is missing or incomplete")]
     Missing(String),
     /// The Secret holds something else.
-    #[error("the courier's Secret cannot be used")]
+    #[error("the Secret with the operator's client certificate cannot be used")]
     Build(#[from] BuildError),
 }

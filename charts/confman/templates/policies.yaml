@@ -317,7 +317,7 @@ spec:
         variables.before.all(o, variables.reviews.exists(r, r.reviewer == o.reviewer)
         || o.reviewedDigest != oldObject.?status.?governance.?digest.orValue(''))
       reason: Forbidden
-      message: "a review of what still waits cannot be removed"
+      message: "a review of a pending change cannot be removed"
     - expression: >-
         variables.right.check('manage').allowed()
         || (variables.now.all(k, k == 'reviews' || (k in variables.was && variables.was[k] == variables.now[k]))

@@ -134,7 +134,7 @@ pub(super) async fn stamp_reviews(admission: &Admission, request: &Request<'_>, 
         }
         let pending = given
             .pending
-            .ok_or_else(|| Denied::not_yet("status.reviews: no governance waits for a review here"))?;
+            .ok_or_else(|| Denied::not_yet("status.reviews: no governance change is pending review"))?;
         let decision = check_review(review, earlier, pending, &request.user_info)?;
         let (user, name) = (&request.user_info, given.object.name.as_deref().unwrap_or_default());
         let object = (given.resource, request.namespace.as_str(), name);
@@ -177,18 +177,18 @@ fn check_review(
     check_own(review, earlier, user)?;
     validate("status.reviews", review)?;
     if pending.requested_by == Principal::from_kubernetes_username(name).to_string() {
-        let message = format!("{name} asked for this; nobody reviews their own request, another admin must");
+        let message = format!("{name} submitted this; nobody reviews their own request, another admin must");
         return Err(Denied::forbidden(message));
     }
     if review.reviewed_digest != pending.digest {
         let (reviewed, waits) = (&review.reviewed_digest, &pending.digest);
-        let message = format!("status.reviews: reviewedDigest is {reviewed}, what waits has {waits}");
+        let message = format!("status.reviews: reviewedDigest is {reviewed}, the pending change has {waits}");
         return Err(Denied::invalid(message));
     }
     match translate::decision(&review.decision)? {
         decision @ (Decision::Approve | Decision::Reject) => Ok(decision),
         Decision::Withdraw | Decision::Publish | Decision::Undo => Err(Denied::invalid(
-            "status.reviews: governance is approved or rejected; to take it back, write the old spec again",
+            "status.reviews: governance is approved or rejected; to withdraw it, reapply the previous spec",
         )),
     }
 }

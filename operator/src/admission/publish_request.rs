@@ -189,7 +189,7 @@ fn check_person(object: &Object, user: &UserInfo, decision: Decision) -> Result<
     match decision {
         Decision::Withdraw if !is_requester => Err(Denied::forbidden("only the requester withdraws a request")),
         Decision::Approve | Decision::Reject if is_requester => Err(Denied::forbidden(format!(
-            "{} asked for this change; nobody reviews their own request, somebody else must",
+            "{} submitted this change; nobody reviews their own request, somebody else must",
             user.username
         ))),
         Decision::Approve | Decision::Reject if object.spec.on_behalf_of.contains(&user.username) => {

@@ -73,7 +73,7 @@ impl Signer {
         let keys = self.keys.read();
         let Some(pair) = keys.current(now()) else {
             return Err(Denied::unable(
-                "the stamp keys of admission have ended and no new one could be made: nobody's name can be signed. The log of \
+                "the stamp keys of admission have expired and no new one could be created: nothing can be signed. The log of \
                  the admission service says why",
             ));
         };
@@ -304,7 +304,7 @@ mod tests {
             let denied = signer(ended.clone())
                 .sign(statement(), dry_run)
                 .expect_err("it has ended");
-            assert!(denied.message().contains("stamp keys of admission have ended"));
+            assert!(denied.message().contains("stamp keys of admission have expired"));
         }
         let good = ended
             .renewed(now())

@@ -134,7 +134,7 @@ where
     {
         Err(kube::Error::Api(status)) => Ok(status.message),
         Err(error) => Err(with_causes(&error)),
-        Ok(_) => Err("the API server takes what must be refused; is everything installed?".to_owned()),
+        Ok(_) => Err("the API server accepts an object that admission must deny; is everything installed?".to_owned()),
     }
 }
 

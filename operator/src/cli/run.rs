@@ -94,7 +94,7 @@ async fn lead(watching: Client, context: Context, lease: &LeaseLock, stop: &Canc
     tokio::select! {
         // Ends after `stop`, when every reconcile that had begun is done; the lease is renewed until then.
         () = work => {}
-        () = waited => tracing::warn!("some reconciles are not done in time; the next leader begins them again"),
+        () = waited => tracing::warn!("some reconciles did not finish in time; the next leader retries them"),
         // What goes on here could collide with the next holder: nothing is drained.
         _ = &mut lost => return Turn::Lost,
     }

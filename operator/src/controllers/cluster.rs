@@ -143,7 +143,7 @@ fn failed(cluster: Arc<ConfmanCluster>, error: &Error, context: Arc<Context>) ->
         cluster = cluster.name_any(),
         error = with_causes(error),
         ?delay,
-        "a cluster is tried again"
+        "retrying a cluster"
     );
     Action::requeue(delay)
 }

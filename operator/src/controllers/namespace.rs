@@ -183,7 +183,7 @@ fn happened(plan: &Plan, done: &Done, known: &Known) -> Option<Happened> {
             reason: "GovernancePending".to_owned(),
             action: format!("Declare as {actor}"),
             note: format!(
-                "{actor} asks for looser governance: {path} stays as it was until others agree to publish request {request}"
+                "{actor} asks for looser governance: {path} is unchanged until others approve publish request {request}"
             ),
         }),
         // The stamp may be what is wrong.
@@ -203,7 +203,7 @@ fn failed(object: Arc<ConfigNamespace>, error: &Error, context: Arc<Context>) ->
         namespace = object.name_any(),
         error = with_causes(error),
         ?delay,
-        "a namespace is tried again"
+        "retrying a namespace"
     );
     Action::requeue(delay)
 }

@@ -206,7 +206,7 @@ fn failed(seen: Arc<RequestSummary>, error: &Error, context: Arc<Context>) -> Ac
         request = seen.name_any(),
         error = with_causes(error),
         ?delay,
-        "a request is tried again"
+        "retrying a request"
     );
     Action::requeue(delay)
 }

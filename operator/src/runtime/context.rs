@@ -259,7 +259,7 @@ pub const SECRET_READER: &str = "confman-secret-reader";
 /// How to let the operator of `operator_namespace` work in the Kubernetes namespace `namespace`, as `role` says.
 pub fn let_in(namespace: &str, operator_namespace: &str, role: &str) -> String {
     let command = how_to_bind(namespace, operator_namespace, role);
-    format!("the operator may not work in this Kubernetes namespace. Let it: {command}")
+    format!("the operator has no RBAC permissions in this Kubernetes namespace. Grant them: {command}")
 }
 
 /// The command that gives the operator a `ClusterRole` in the Kubernetes namespace `namespace`, by a binding of the same name.

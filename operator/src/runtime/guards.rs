@@ -63,7 +63,7 @@ impl Guards {
             installed: installed.into(),
             excluded: Arc::default(),
             wrong: Arc::new(RwLock::new(vec![
-                "policies, webhook and definitions could not be looked at yet".to_owned(),
+                "admission policies, webhook and CRDs have not been checked yet".to_owned(),
             ])),
         })
     }
@@ -115,7 +115,7 @@ impl Guards {
         }
         let wrong = wrong.join("; ");
         Some(format!(
-            "{wrong}. Nothing that people write is relayed until what was installed is back: docs/operations/installation.md says how"
+            "{wrong}. No request or review is relayed until the installed objects are restored: docs/operations/installation.md says how"
         ))
     }
 }

@@ -65,7 +65,7 @@ impl LeaseLock {
                 Ok(false) => {}
                 Err(error) => {
                     let error = crate::error::with_causes(&error);
-                    tracing::warn!(error, "the lease could not be acquired; it is tried again");
+                    tracing::warn!(error, "the lease could not be acquired; retrying");
                 }
             }
             if stop.run_until_cancelled(tokio::time::sleep(RETRY)).await.is_none() {
@@ -116,8 +116,8 @@ impl LeaseLock {
         });
         match released.await {
             Ok(Ok(())) => tracing::info!("the lease is released"),
-            Ok(Err(error)) => tracing::warn!(%error, "the lease could not be released; it ends by itself"),
-            Err(_) => tracing::warn!("the lease could not be released in time; it ends by itself"),
+            Ok(Err(error)) => tracing::warn!(%error, "the lease could not be released; it will expire"),
+            Err(_) => tracing::warn!("the lease could not be released in time; it will expire"),
         }
     }
 

@@ -50,7 +50,7 @@ impl Guards {
             Err(error) => {
                 tracing::warn!(
                     error = with_causes(&error),
-                    "policies, webhook and definitions cannot be looked at"
+                    "cannot check admission policies, webhook and CRDs"
                 );
                 return;
             }
@@ -66,11 +66,11 @@ impl Guards {
         let mut wrong = self.wrong.write();
         if *wrong != found {
             if found.is_empty() {
-                tracing::info!("policies, webhook and definitions are as installed; requests are relayed");
+                tracing::info!("admission policies, webhook and CRDs are as installed; requests are relayed");
             } else {
                 tracing::error!(
                     ?found,
-                    "policies, webhook or definitions are not as installed; nothing is relayed"
+                    "admission policies, webhook or CRDs are not as installed; nothing is relayed"
                 );
             }
             *wrong = found;

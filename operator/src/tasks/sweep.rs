@@ -86,7 +86,7 @@ where
 async fn sweep(context: &Shared, cluster: &ConfmanCluster) {
     let failed = |what: &str, error: Error| {
         let (cluster, error) = (cluster.name_any(), with_causes(&error));
-        tracing::warn!(cluster, error, "{what} could not be looked for");
+        tracing::warn!(cluster, error, "{what} could not be listed");
     };
     let courier = match context.couriers.get(cluster).await {
         Ok(courier) => courier,

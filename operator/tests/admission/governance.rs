@@ -302,7 +302,10 @@ async fn who_agrees_to_looser_governance_is_stamped() {
         let api = world.api::<ConfigNamespace>(user).await;
         api.add_review(NAME, review(user, &more)).await
     };
-    assert_refused(agree("admin", json!({})).await, "no governance waits for a review");
+    assert_refused(
+        agree("admin", json!({})).await,
+        "no governance change is pending review",
+    );
     let waits = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
         "loosens": "fewer approvers"}}});
     let told = operator.merge_status(NAME, &waits).await;
@@ -313,7 +316,7 @@ async fn who_agrees_to_looser_governance_is_stamped() {
         (
             "admin",
             json!({"reviewedDigest": format!("sha256:{}", "b".repeat(64))}),
-            "what waits has",
+            "the pending change has",
         ),
         ("admin", json!({"decision": "Withdraw"}), "approved or rejected"),
         (

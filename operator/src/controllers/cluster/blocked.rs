@@ -27,7 +27,7 @@ pub(super) fn blocked(
         Error::Courier(CourierError::Missing(_) | CourierError::Build(_)) => {
             let names = Names::of(cluster);
             let message = format!(
-                "{}; it is made again when it is gone: kubectl -n {} delete secret {}",
+                "{}; delete it to have it recreated: kubectl -n {} delete secret {}",
                 with_causes(error),
                 names.namespace,
                 names.courier_secret()

@@ -74,7 +74,7 @@ pub(super) async fn govern(observed: &Observed, context: &Context) -> Option<Gov
         Ok(governed) => Some(governed),
         Err(error) => {
             let (cluster, error) = (observed.cluster.name_any(), with_causes(&error));
-            tracing::warn!(cluster, error, "what governs the cluster is looked at again");
+            tracing::warn!(cluster, error, "retrying cluster governance");
             None
         }
     }
@@ -276,7 +276,7 @@ impl Governed {
         }
         if let Some(pending) = &self.standing.pending {
             let message = format!(
-                "{}: another admin of / must agree to publish request {}, digest {}: {}; until then what was in force still is",
+                "{}: another admin of / must approve publish request {}, digest {}: {}; until then the current settings apply",
                 pending.loosens,
                 pending.request_id,
                 pending.digest,
@@ -286,8 +286,8 @@ impl Governed {
         }
         let fields = self.differ.as_deref().filter(|fields| !fields.is_empty())?;
         let message = format!(
-            "the cluster is governed by something else than the spec says: {fields}. It was changed elsewhere, or restored. Write into \
-             the spec what is in force, or ask for what it says. {}",
+            "the cluster's governance differs from the spec: {fields}. It was changed elsewhere, or restored. Copy \
+             the live settings into the spec, or resubmit the spec. {}",
             how_to_stamp_again(cluster)
         );
         Some(Wanted::new(DIFFERS, "True", "ChangedElsewhere", message))

@@ -254,7 +254,7 @@ impl Loss {
         match self {
             Self::Volume => format!("the volume of {pod} is lost"),
             Self::Away(machine) => {
-                format!("{pod} has its volume on the machine {machine} alone, which is not in this Kubernetes")
+                format!("{pod} has its volume on the machine {machine} alone, which is not in this Kubernetes cluster")
             }
             Self::Machine(machine) => format!("{pod} is on the Kubernetes node {machine}, which is not ready"),
         }

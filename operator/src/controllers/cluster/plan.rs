@@ -106,8 +106,8 @@ fn anothers_secrets(observed: &Observed) -> Option<String> {
     };
     let (cluster, namespace) = (&names.cluster, &names.namespace);
     Some(format!(
-        "cluster {other} had this name, and its Secrets and volumes are kept. To go on with it: kubectl -n {namespace} patch \
-         confmancluster {cluster} --type=merge -p '{{\"spec\":{{\"adoptClusterId\":\"{other}\"}}}}'. To begin anew, losing its data: kubectl -n \
+        "cluster {other} had this name, and its Secrets and volumes are kept. To adopt it: kubectl -n {namespace} patch \
+         confmancluster {cluster} --type=merge -p '{{\"spec\":{{\"adoptClusterId\":\"{other}\"}}}}'. To start over, losing its data: kubectl -n \
          {namespace} delete pvc -l {} && kubectl -n {namespace} delete secret {cluster}-ca {cluster}-courier \
          --ignore-not-found",
         names.pod_labels()
@@ -118,8 +118,8 @@ fn name_taken(observed: &Observed) -> String {
     let Names { namespace, cluster } = Names::of(&observed.cluster);
     let taken = observed.taken.join(", ");
     format!(
-        "somebody else has made, in Kubernetes namespace {namespace}, what this cluster would call its own: {taken}. Nothing is \
-         changed while it is there. Remove it, or make the ConfmanCluster under another name than {cluster}; a Secret of this \
+        "objects in Kubernetes namespace {namespace} have names that this cluster needs, but are not owned by it: {taken}. Nothing \
+         is changed while they exist. Remove them, or give the ConfmanCluster a name other than {cluster}; a Secret of this \
          cluster that was restored needs its annotation {CLUSTER_ID}: {} back",
         observed.id
     )
@@ -132,7 +132,7 @@ fn without_authority(observed: &Observed) -> Option<Standing> {
     }
     let Names { namespace, cluster } = Names::of(&observed.cluster);
     let restore = format!(
-        "the certificates of the nodes end within a day, and from then on the nodes do not let each other in. Restore Secret {cluster}-ca in Kubernetes namespace \
+        "the node certificates expire within a day, and the nodes will then reject each other. Restore Secret {cluster}-ca in Kubernetes namespace \
          {namespace} from a backup: entries ca.crt (the one in Secret {cluster}-nodes) and ca.key, annotation {CLUSTER_ID}: {}",
         observed.id
     );
@@ -147,7 +147,7 @@ fn without_authority(observed: &Observed) -> Option<Standing> {
             Some(Standing::Stalled("AuthorityMissing", message))
         }
         Kept::Ours if are_nodes_of_another => {
-            let message = format!("the CA is not the one that the nodes' certificate is of; {restore}");
+            let message = format!("the CA did not issue the nodes' certificate; {restore}");
             Some(Standing::Stalled("AuthorityMismatch", message))
         }
         Kept::Ours | Kept::Due | Kept::Outdated | Kept::Anothers(_) | Kept::Foreign => None,

@@ -125,7 +125,7 @@ fn conditions_of(observed: &Observed, plan: &Plan, done: &Done, governance: Opti
             waiting(observed, reason, message)
         }
         (Standing::Paused, _) if !observed.is_bootstrapped() => {
-            conditions::reconciling("Paused", "spec.paused is true: the cluster is not made yet")
+            conditions::reconciling("Paused", "spec.paused is true: the cluster is not created yet")
         }
         (Standing::Exists | Standing::Paused, _) => match governance {
             Some((reason, message)) => conditions::stalled(reason, message),
@@ -168,14 +168,9 @@ fn serving(observed: &Observed) -> Vec<Wanted> {
 
 fn available(observed: &Observed) -> Wanted {
     if is_available(&observed.answers) {
-        return Wanted::new(
-            "Available",
-            "True",
-            "Quorum",
-            "a majority of the nodes follows one leader",
-        );
+        return Wanted::new("Available", "True", "Quorum", "a quorum of nodes follows one leader");
     }
-    let message = "no majority of the nodes follows one leader: nothing can be published; published values that nodes have \
+    let message = "no quorum of nodes follows one leader: nothing can be published; published values that nodes have \
                    can still be read";
     Wanted::new("Available", "False", "NoQuorum", message)
 }
@@ -183,7 +178,7 @@ fn available(observed: &Observed) -> Wanted {
 fn admission_enforced(observed: &Observed) -> Option<Wanted> {
     Some(match observed.admission.as_ref()? {
         Ok(()) => {
-            let message = "policies, webhook and definitions are as installed";
+            let message = "admission policies, webhook and CRDs are as installed";
             Wanted::new("AdmissionEnforced", "True", "AsInstalled", message)
         }
         Err(why) => Wanted::new("AdmissionEnforced", "False", "NotAsInstalled", why),
@@ -206,14 +201,14 @@ fn stamp_key_expires(end: Option<Timestamp>, old: &ConfmanClusterStatus, now: &T
         (
             "Expired",
             format!(
-                "the last stamp key ended at {end}: {what}. Published values can still be read. Two admins of / can add a new \
+                "the last stamp key expired at {end}: {what}. Published values can still be read. Two admins of / can add a new \
                  key: POST /api/v1/admin/stamp-keys"
             ),
         )
     } else if left_ms <= STAMP_KEY_WARNING_MS {
         (
             "ExpiresSoon",
-            format!("the last stamp key ends at {end}; from then on {what}. {cure}"),
+            format!("the last stamp key expires at {end}; from then on {what}. {cure}"),
         )
     } else {
         return None;

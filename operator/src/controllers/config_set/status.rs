@@ -84,7 +84,7 @@ fn of_stage(observed: &Observed, stage: &Stage, status: &ConfigSetStatus) -> Vec
         (Stage::PrunesClaimed(keys), _) => {
             let keys = named(keys.iter().cloned());
             let message = format!(
-                "this edit would prune {keys}, which another ConfigSet lists. To go on without that, {resubmit}"
+                "this edit would prune {keys}, which another ConfigSet lists. To continue without pruning, {resubmit}"
             );
             conditions::stalled("PrunesClaimedKey", message)
         }

@@ -160,7 +160,7 @@ impl Mirror {
                 SCHEMA_VALID,
                 "True",
                 "ValuesHold",
-                "every published value is as the schemas ask",
+                "every published value matches the schemas",
             ),
             Some(first) => {
                 let (count, pointer, message) = (violations.len(), &first.pointer, &first.message);

@@ -50,8 +50,8 @@ pub(super) fn add(settings: NamespaceSettings, observed: &Observed) -> Result<Na
     };
     if Digest::of(text.as_bytes()) != pinned {
         let message = format!(
-            "{FIELD}: ConfigMap {name} holds another schema than the one with this digest, which was stamped; everything stays \
-             as it was. If the new one is to hold, write its digest into the spec: kubectl -n {} get configmap {name} -o \
+            "{FIELD}: ConfigMap {name} holds a schema that does not match the stamped digest; \
+             nothing was changed. To apply the new one, write its digest into the spec: kubectl -n {} get configmap {name} -o \
              go-template='{{{{index .data \"{key}\"}}}}' | sha256sum",
             observed.object.namespace().unwrap_or_default()
         );

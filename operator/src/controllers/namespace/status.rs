@@ -125,8 +125,8 @@ fn waits(object: &ConfigNamespace, request: &str, status: &ConfigNamespaceStatus
         format!(": {loosens}, digest {digest}")
     });
     format!(
-        "{} would be governed less strictly{}. Another admin of it and one of its parent must agree to publish request \
-         {request}: {}; until then the old settings hold",
+        "{} would be governed less strictly{}. Another admin of it and one of its parent must approve publish request \
+         {request}: {}; until then the old settings apply",
         object.spec.path,
         what.unwrap_or_default(),
         how_to_agree(object)

@@ -46,18 +46,18 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
         "Published" if let Some(keys) = &status.base_versions => match keys.len() {
             0 => (
                 "AlreadyPublished",
-                format!("{actor} asked for values that are live already: nothing has changed"),
+                format!("{actor} submitted values that are already live: nothing has changed"),
             ),
             count => ("Published", format!("{count} keys published by {actor}")),
         },
         "Superseded" if status.base_versions.is_some() && is_ready => (
             "AlreadyApplied",
-            format!("{actor} asked again for a change set that was published: {NOT_LIVE}"),
+            format!("{actor} resubmitted a change set that was published: {NOT_LIVE}"),
         ),
         "Published" if is_approved => ("Published", format!("published as version {version} by {actor}")),
         "Published" if version == 0 => (
             "AlreadyPublished",
-            format!("{actor} asked to delete what is not there: nothing has changed"),
+            format!("{actor} requested deletion of a key that does not exist: nothing has changed"),
         ),
         // Nobody has published anything alone: it only looks so in the record.
         "Published" => (
@@ -66,7 +66,7 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
         ),
         "Superseded" if version > 0 => (
             "AlreadyApplied",
-            format!("{actor} asked again for what was published as version {version}: {NOT_LIVE}"),
+            format!("{actor} resubmitted what was published as version {version}: {NOT_LIVE}"),
         ),
         other => (other, format!("{} by {actor}", other.to_lowercase())),
     };

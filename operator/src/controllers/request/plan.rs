@@ -42,7 +42,7 @@ fn submit(observed: &Observed) -> Plan {
     match translate::requester_stamp(requested_by, &namespace, &object.name_any()) {
         Ok(_) if matches!(observed.view, View::Lost) => {
             let message = "it was made for an earlier cluster of this name, and this one knows nothing of it, as after a restore from an \
-                           older backup: what it asks for is not published. Delete it, and apply it again";
+                           older backup: its change is not published. Delete it, and apply it again";
             Plan::Stall("OfAnotherCluster", message.to_owned())
         }
         Ok(requester) => Plan::Submit(Box::new(SubmitRequest {

@@ -35,7 +35,7 @@ pub(super) fn status(observed: &Observed, plan: &Plan, done: &Done, now: &Time) 
         (Plan::Nothing, _, _) | (Plan::Submit(_) | Plan::Relay(_), None, None) => return None,
         (Plan::Wait(NAMESPACE_MISSING, message), _, _) if is_open(&old) => {
             let message = format!(
-                "{message}, so nobody can decide about it here: delete this request, and ask again where the key is now"
+                "{message}, so it cannot be reviewed here: delete this request, and submit it again where the key is now"
             );
             return Some(approval_unknown(observed, NAMESPACE_MISSING, message, now));
         }
@@ -226,8 +226,8 @@ fn waiting(request: &PublishRequestView) -> Wanted {
     let (reason, message) = match last {
         Some(last) if last != request.base_version => {
             let message = format!(
-                "version {last} came since, and this was asked for on top of version {}: approving it publishes nothing. \
-                 Withdraw it and ask again",
+                "version {last} was published since, and this request is based on version {}: approving it publishes nothing. Withdraw \
+                 it and submit it again",
                 request.base_version
             );
             ("Outdated", message)
@@ -286,7 +286,7 @@ fn already_applied(request: &PublishRequestView) -> String {
         .published_version
         .map(|version| format!(", as version {version}"));
     format!(
-        "this spec was published before{}; to ask for it again, make a request under another name",
+        "this spec was published before{}; to submit it again, create a request with a different name",
         version.unwrap_or_default()
     )
 }

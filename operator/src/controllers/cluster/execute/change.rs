@@ -41,15 +41,15 @@ pub(crate) async fn execute(act: &Act, observed: &Observed, context: &Context, d
                 remove: Some(node_id.clone()),
             };
             let left = accepted(courier.change_membership(&body).await, done);
-            left.map(|_| ("MemberLeft", pod, "is no member any more"))
+            left.map(|_| ("MemberLeft", pod, "is no longer a member"))
         }
         Act::MoveLeader { pod } => {
             let led = accepted(courier.transfer_leader(&TransferBody::default()).await, done);
-            led.map(|_| ("LeaderMoved", pod, "has handed the leadership over"))
+            led.map(|_| ("LeaderMoved", pod, "has transferred leadership"))
         }
         Act::ReplacePod { pod, uid } => {
             delete(&pods, pod, Some(uid)).await?;
-            Some(("PodReplaced", pod, "is replaced by one with the settings of now"))
+            Some(("PodReplaced", pod, "is replaced to apply the current settings"))
         }
         Act::RenewVolume {
             pod,
@@ -140,7 +140,7 @@ async fn grow(api: &Api<PersistentVolumeClaim>, claim: &str, size: &str) -> Resu
 /// right is in its way too.
 fn cannot_grow(claim: &str, said: &str, observed: &Observed) -> String {
     if !said.contains(NO_EXPANSION) {
-        return format!("spec.storage.size: Kubernetes refuses a larger volume, and is asked again: {said}");
+        return format!("spec.storage.size: Kubernetes refuses to expand the volume; retrying: {said}");
     }
     let Names { namespace, .. } = Names::of(&observed.cluster);
     let pod = claim.strip_prefix("data-").unwrap_or(claim);

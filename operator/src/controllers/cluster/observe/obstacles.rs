@@ -39,7 +39,7 @@ fn crashes(pod: &Pod, container: &ContainerStatus) -> Obstacle {
     let (namespace, pod, name) = (pod.namespace().unwrap_or_default(), pod.name_any(), &container.name);
     Obstacle {
         what: format!(
-            "container {name} ends again and again: kubectl -n {namespace} logs {pod} -c {name} --previous says why"
+            "container {name} is crash-looping: kubectl -n {namespace} logs {pod} -c {name} --previous says why"
         ),
         is_lasting: false,
     }

@@ -82,10 +82,10 @@ pub(crate) fn roll(observed: &Observed, members: Option<&Members<'_>>) -> Option
         return change(Vec::new(), format!("{} stops", observed.nodes[*last].pod));
     }
     let Some(members) = members else {
-        return change(Vec::new(), "waiting until most nodes follow one leader".to_owned());
+        return change(Vec::new(), "waiting for a quorum to elect a leader".to_owned());
     };
     if !is_template_current(observed) {
-        return change(Vec::new(), "the StatefulSet is about to have them".to_owned());
+        return change(Vec::new(), "the StatefulSet is being updated".to_owned());
     }
     let pod = |ordinal: usize| observed.nodes[ordinal].pod.as_str();
     let is_there = |ordinal: usize| observed.pods[ordinal].as_ref().is_some_and(|pod| !pod.is_going);
@@ -106,7 +106,7 @@ pub(crate) fn roll(observed: &Observed, members: Option<&Members<'_>>) -> Option
     let others_vote = (0..all).any(|ordinal| ordinal != *next && members.votes(ordinal));
     if members.leads(*next) && others_vote {
         let leader = pod(*next).to_owned();
-        let what = format!("{leader} hands the leadership over");
+        let what = format!("{leader} is transferring leadership");
         return change(vec![Act::MoveLeader { pod: leader }], what);
     }
     change(

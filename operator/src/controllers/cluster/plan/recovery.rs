@@ -140,16 +140,16 @@ pub(crate) fn refused(observed: &Observed) -> Option<Wanted> {
     let rest = Rest::of(observed);
     if was_refused(NOTHING_LOST) || is_available(&observed.answers) || rest.as_ref().is_some_and(Rest::is_majority) {
         let message = format!(
-            "a majority of the members was there when the annotation {CONSENT} came, so it counts nothing. Remove it, and give it \
-             again if a majority is lost: {remove}"
+            "the cluster had quorum when the annotation {CONSENT} was set, so it is ignored. Remove it, and set \
+             it again if quorum is lost: {remove}"
         );
         return say(NOTHING_LOST, message);
     }
     // Nor for whoever happens to be the first to come back.
     if was_refused(NOTHING_LEFT) || rest.is_none() {
         let message = format!(
-            "no member answered that had anything left, so the annotation {CONSENT} counts nothing. Restore a backup into a new \
-             cluster (docs/operations/backup-and-recovery.md), or remove it, and give it again once all that can come back have: {remove}"
+            "no member with data responded, so the annotation {CONSENT} is ignored. Restore a backup into a new \
+             cluster (docs/operations/backup-and-recovery.md), or remove it, and set it again once every recoverable member is back: {remove}"
         );
         return say(NOTHING_LEFT, message);
     }
@@ -176,7 +176,7 @@ pub(crate) fn standing(observed: &Observed) -> Option<Standing> {
             (Some(loss), _) => Some(loss.of(pod)),
             // It has begun anew, and nobody can let it in.
             (None, Some(answer)) if answer.cluster_id.is_none() => {
-                Some(format!("{pod} has lost what was on its volume"))
+                Some(format!("{pod} has lost the data on its volume"))
             }
             (None, Some(_) | None) => None,
         }
@@ -200,8 +200,8 @@ pub(crate) fn standing(observed: &Observed) -> Option<Standing> {
     let Names { namespace, cluster } = Names::of(&observed.cluster);
     let message = format!(
         "no majority of the {voters} members is left: {gone}. Nothing can be published; {pod} still answers stale reads. If the \
-         others come back, the cluster goes on by itself. If they never will, make a new cluster of what {pod} has; what only the \
-         others had is lost then, and open requests are withdrawn: kubectl -n {namespace} annotate confmancluster {cluster} \
+         others come back, the cluster recovers automatically. If they never will, recover a new cluster from the data of {pod}; writes that only \
+         the others had are lost, and open requests are withdrawn: kubectl -n {namespace} annotate confmancluster {cluster} \
          {CONSENT}={id} --overwrite. Or restore a backup that is newer: docs/operations/backup-and-recovery.md"
     );
     Some(Standing::Stalled("QuorumLost", message))
@@ -249,7 +249,7 @@ pub(crate) fn renew_others(observed: &Observed) -> Option<Change> {
         Some((node.pod.clone(), pod.uid.clone()))
     });
     let acts: Vec<_> = old.map(|(pod, uid)| Act::ReplacePod { pod, uid }).collect();
-    let message = "the other nodes begin anew, and join".to_owned();
+    let message = "the other nodes start empty and join".to_owned();
     (!acts.is_empty()).then(|| Change::new(RECOVERING, acts, message))
 }
 

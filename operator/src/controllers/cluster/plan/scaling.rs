@@ -41,7 +41,7 @@ pub(crate) fn next(observed: &Observed, members: Option<&Members<'_>>) -> Option
     let node = &observed.nodes[first];
     if let Some(old) = old_volume(observed, first) {
         let what = format!(
-            "the volume of {} is of a member that was removed, and is made anew",
+            "the volume of {} belongs to a removed member and is being recreated",
             node.pod
         );
         return change(vec![old], what);

@@ -23,7 +23,7 @@ pub(crate) fn keys_standing(observed: &Observed) -> Option<Standing> {
                 "EncryptionKeySecretMissing",
                 format!(
                     "spec.encryptionKeySecretRef.name: there is no Secret {name} in Kubernetes namespace {namespace}; secret values \
-                     can neither be written nor read until it exists. A cluster that has sealed values needs the keys that it had: \
+                     can neither be written nor read until it exists. A cluster with encrypted values needs its original keys: \
                      restore the Secret. For a new one: kubectl -n {namespace} create secret generic {name} \
                      --from-literal={SEALING_KEYS}=\"first:$(openssl rand -base64 32)\""
                 ),

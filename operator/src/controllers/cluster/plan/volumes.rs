@@ -23,7 +23,7 @@ pub(crate) fn renew_unused(observed: &Observed) -> Option<Change> {
         (bytes(size) - wanted.0).abs() >= 1.0 || (wanted.1.is_some() && class != wanted.1)
     };
     let template = observed.stateful_set.as_ref().and_then(statefulset::storage)?;
-    let message = "the volumes are asked for anew, as spec.storage says now".to_owned();
+    let message = "the volume claims are being recreated to match spec.storage".to_owned();
     if differs(&template.size, template.storage_class_name.as_ref()) {
         return Some(Change::new(RENEWING, vec![Act::RemakeStatefulSet], message));
     }

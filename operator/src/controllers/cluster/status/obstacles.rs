@@ -30,7 +30,7 @@ fn not_made(observed: &Observed, ordinal: usize) -> Option<Obstacle> {
     let Names { namespace, cluster } = Names::of(&observed.cluster);
     (ordinal < replicas(set)).then(|| Obstacle {
         what: format!(
-            "the pod is not made, which a quota may forbid: kubectl -n {namespace} describe statefulset {cluster} says why"
+            "the pod was not created, possibly because of a quota: kubectl -n {namespace} describe statefulset {cluster} says why"
         ),
         is_lasting: false,
     })
