@@ -31,7 +31,7 @@ pub struct RolloutStage {
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
     #[garde(length(chars, max = 32))]
     pub soak: Option<String>,
-    /// How long a workload may be unready before the stage fails. Default: `10m`.
+    /// How long a workload may be unready without progress before the stage fails. Default: `10m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
     #[garde(length(chars, max = 32))]
@@ -123,6 +123,15 @@ pub struct RolloutStatus {
     /// Log indexes of the newest changes in this rollout. A publish that replaces one of them does not wait.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<i64>,
+    /// Log indexes of the newest changes that were replaced before they had passed every stage.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replaced: Vec<i64>,
+    /// Log indexes of the newest changes that left the content as it was.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unprojected: Vec<i64>,
+    /// Why the content cannot be read or written.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocked: Option<String>,
     /// The stages, in order.
     pub stages: Vec<StageStatus>,
 }
@@ -141,21 +150,21 @@ pub struct StageStatus {
     pub revision: i64,
     /// Log index of the last content that passed this stage.
     pub delivered_revision: i64,
-    /// Log index of the last content that failed here, until the stage passes again.
+    /// Log index of the last earlier content that failed here, until the stage passes again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_revision: Option<i64>,
     /// Value of the pod template annotation `confman.io/config-revision`, until the stage passes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<String>,
-    /// Since when a restarted workload has been unready. The deadline counts from here.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unready_since: Option<String>,
     /// When all workloads were first ready. The soak counts from here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub soaking_since: Option<String>,
     /// Why the stage has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    /// Whether the change is taken to be the cause of that failure.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub change_blamed: bool,
     /// IDs of the publish requests that are still to be undone for that failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pending_undos: Vec<String>,
@@ -183,4 +192,13 @@ pub struct WorkloadStatus {
     /// Whether it was healthy before the restart. Only then does its failure undo a change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_healthy: bool,
+    /// Digest of its pod template before the restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub template: Option<String>,
+    /// Since when it has been unready without progress. The deadline counts from here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unready_since: Option<String>,
+    /// Why the API server denies its restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub denial: Option<String>,
 }

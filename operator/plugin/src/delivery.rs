@@ -32,7 +32,12 @@ pub(crate) fn condition(status: &PublishRequestStatus) -> Option<&Condition> {
 /// Whether the workloads run the request, and otherwise how far it is.
 pub(crate) fn look(object: &PublishRequest) -> Look {
     let (published, status) = match (verdict::of_request(object), &object.status) {
-        (Some(Ok(published)), Some(status)) if !changed_nothing(status) && !is_repeated(object) => (published, status),
+        // Values that were live already, as in a retry, may still be rolling out.
+        (Some(Ok(published)), Some(status))
+            if condition(status).is_some() || !(changed_nothing(status) || is_repeated(object)) =>
+        {
+            (published, status)
+        }
         (Some(ended), _) => return ControlFlow::Break(ended),
         (None, _) => return ControlFlow::Continue(verdict::standing(object)),
     };
@@ -42,7 +47,7 @@ pub(crate) fn look(object: &PublishRequest) -> Look {
     let (name, reason, message) = (object.name_any(), delivered.reason.as_str(), &delivered.message);
     match reason {
         _ if delivered.status == "True" => ControlFlow::Break(Ok(format!("{published}\n{name}: {message}"))),
-        "RolloutFailed" | "RolloutBlocked" | "Undone" => {
+        "RolloutFailed" | "RolloutBlocked" | "Undone" | "Replaced" => {
             ControlFlow::Break(Err(Kind::Refused.because(format!("{published}\n{reason}: {message}"))))
         }
         _ if status.delivery.is_empty() => ControlFlow::Continue(format!("{reason}: {message}")),
@@ -103,7 +108,14 @@ mod tests {
         for done in [(DELIVERED, "True", "Delivered"), ("Ready", "True", "AlreadyPublished")] {
             assert!(matches!(published(&[done]), ControlFlow::Break(Ok(_))), "{done:?}");
         }
+        let retry = |reason| published(&[("Ready", "True", "AlreadyPublished"), (DELIVERED, "False", reason)]);
+        assert!(
+            retry("RollingOut").is_continue(),
+            "the values are live, but not delivered"
+        );
+        assert!(matches!(retry("RolloutFailed"), ControlFlow::Break(Err(_))));
         for failed in [
+            (DELIVERED, "False", "Replaced"),
             (DELIVERED, "False", "RolloutFailed"),
             (DELIVERED, "False", "RolloutBlocked"),
             ("Stalled", "True", "Undone"),

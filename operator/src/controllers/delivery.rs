@@ -16,8 +16,9 @@ use crate::error::Error;
 use crate::runtime::conditions::{self, Wanted, is_final_delivery};
 use crate::runtime::context::Context;
 
-/// Reasons of a false `Projected` condition that do not stop a rollout.
-const HARMLESS: [&str; 2] = ["NotRenderable", "ContentLost"];
+/// What is said of a change that left the content of every rollout as it was.
+const UNPROJECTED: &str =
+    "no projected value changed, so nothing was restarted. Sensitive and unrenderable keys are not projected";
 
 /// How a rollout stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,8 +132,7 @@ pub(crate) async fn add_to_set(
     context: &Context,
 ) -> Result<(), Error> {
     let old = set.status.as_ref().map_or(&[][..], |old| &old.conditions);
-    let is_same_edit = set.status.as_ref().is_some_and(|old| old.request == status.request);
-    let stored = Report::stored(old, &status.delivery).filter(|stored| is_same_edit && stored.is_final());
+    let stored = set.status.as_ref().and_then(|old| kept(old, status));
     let published = request.and_then(|request| request.status.as_ref());
     let report = match published.filter(|of| of.state.as_deref() == Some("Published")) {
         Some(published) => Report::stored(&published.conditions, &published.delivery),
@@ -152,6 +152,13 @@ pub(crate) async fn add_to_set(
     status.conditions.extend(condition);
     status.delivery = delivery;
     Ok(())
+}
+
+/// The final report in the `old` status of a `ConfigSet`, if the `next` one is about the same edit.
+fn kept(old: &ConfigSetStatus, next: &ConfigSetStatus) -> Option<Report> {
+    // An edit that waits or is refused has no request of its own yet.
+    let is_same_edit = old.request == next.request && old.observed_generation == next.observed_generation;
+    Report::stored(&old.conditions, &old.delivery).filter(|stored| is_same_edit && stored.is_final())
 }
 
 /// Whether `namespace` has rollouts in effect.
@@ -215,8 +222,9 @@ fn of_revision(revision: i64, namespace: Option<&ConfigNamespace>, stored: Optio
     } else {
         report(rollouts, Some(revision))
     };
+    // Other trouble is in the status of the rollout that it stops.
     let is_stopped = |found: &&Condition| {
-        found.type_ == "Projected" && found.status == "False" && !HARMLESS.contains(&found.reason.as_str())
+        found.type_ == "Projected" && found.status == "False" && (rollouts.is_empty() || found.reason == "Forbidden")
     };
     if let Some(stopped) = status.conditions.iter().find(is_stopped)
         && ["Queued", "RollingOut", "Soaking"].contains(&report.condition.reason.as_str())
@@ -230,7 +238,20 @@ fn of_revision(revision: i64, namespace: Option<&ConfigNamespace>, stored: Optio
 /// How far the change at `revision` has come; without one, the newest content of each rollout.
 fn report(rollouts: &[RolloutStatus], revision: Option<i64>) -> Report {
     let (mut workloads, mut failures, mut is_queued) = (Vec::new(), Vec::new(), false);
+    let is_among = |indexes: &[i64]| revision.is_some_and(|revision| indexes.contains(&revision));
+    if rollouts.iter().any(|rollout| is_among(&rollout.replaced)) {
+        return Report::not_delivered(
+            "Replaced",
+            "a later publish replaced it before it had passed every stage",
+        );
+    }
+    let mut blocked = None;
     for rollout in rollouts {
+        let is_through = revision.is_some_and(|at| rollout.stages.iter().all(|stage| at <= stage.delivered_revision));
+        if is_through && is_among(&rollout.unprojected) {
+            continue;
+        }
+        blocked = blocked.or(rollout.blocked.clone().filter(|_| !is_through));
         let revision = revision.unwrap_or(rollout.revision);
         is_queued |= rollout.revision < revision;
         for stage in &rollout.stages {
@@ -252,8 +273,8 @@ fn report(rollouts: &[RolloutStatus], revision: Option<i64>) -> Report {
     let in_state = |state| named(&|found| found.state == state);
     let stopped = if !failures.is_empty() {
         Some(("RolloutFailed", failures.join("; ")))
-    } else if let Some(names) = named(&|found| found.state == State::Waiting && found.message.is_some()) {
-        Some(("RolloutBlocked", names))
+    } else if let Some(why) = named(&|found| found.state == State::Waiting && found.message.is_some()).or(blocked) {
+        Some(("RolloutBlocked", why))
     } else if let Some(names) = in_state(State::RollingOut) {
         Some(("RollingOut", format!("restarting {names}")))
     } else if let Some(names) = in_state(State::Soaking) {
@@ -265,7 +286,7 @@ fn report(rollouts: &[RolloutStatus], revision: Option<i64>) -> Report {
     };
     let running = in_state(State::Delivered).map(|names| format!("delivered to {names}"));
     let condition = match (stopped, running) {
-        (None, running) => Wanted::new(DELIVERED, "True", DELIVERED, running.unwrap_or_default()),
+        (None, running) => Wanted::new(DELIVERED, "True", DELIVERED, running.as_deref().unwrap_or(UNPROJECTED)),
         (Some((reason, why)), None) => Wanted::new(DELIVERED, "False", reason, why),
         (Some((reason, why)), Some(running)) => Wanted::new(DELIVERED, "False", reason, format!("{why}; {running}")),
     };
@@ -367,12 +388,46 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_change_that_cannot_be_projected_is_blocked() {
-        let too_large = json!([{"type": "Projected", "status": "False", "reason": "TooLarge", "message": "over 1 MiB",
+    /// What is said of the change at `revision` after `edit`, while `Projected` is false for `reason`.
+    fn said(revision: i64, reason: &str, edit: fn(&mut RolloutStatus)) -> Report {
+        let projected = json!([{"type": "Projected", "status": "False", "reason": reason, "message": "trouble",
             "lastTransitionTime": "2026-01-01T00:00:00Z"}]);
-        let report = of_revision(9, Some(&namespace("Soaking", None, &too_large)), None).expect("it has rollouts");
-        let expected = Wanted::new(DELIVERED, "False", "RolloutBlocked", "ConfigNamespace shop: over 1 MiB");
-        assert_eq!(report.condition, expected);
+        let mut namespace = namespace("Soaking", None, &projected);
+        edit(&mut namespace.status.as_mut().expect("a status").rollouts[0]);
+        of_revision(revision, Some(&namespace), None).expect("it has rollouts")
+    }
+
+    #[test]
+    fn only_trouble_of_its_own_projection_blocks_a_change() {
+        assert_eq!(said(7, "NameTaken", |_| ()).condition.reason, "Soaking");
+        assert_eq!(said(7, "Forbidden", |_| ()).condition.reason, "RolloutBlocked");
+        let too_large = |rollout: &mut RolloutStatus| rollout.blocked = Some("over 1 MiB".to_owned());
+        let expected = Wanted::new(DELIVERED, "False", "RolloutBlocked", "over 1 MiB");
+        assert_eq!(said(9, "NotRenderable", too_large).condition, expected);
+        assert_eq!(said(5, "TooLarge", too_large).condition.reason, DELIVERED);
+    }
+
+    #[test]
+    fn a_change_that_no_pod_got_names_no_workload() {
+        let replaced = said(4, "NotRenderable", |rollout| rollout.replaced = vec![4]);
+        assert_eq!(replaced.condition.reason, "Replaced");
+        assert!(replaced.is_final() && replaced.workloads.is_empty());
+        let unprojected = said(5, "NotRenderable", |rollout| rollout.unprojected = vec![5]);
+        assert_eq!(
+            unprojected.condition,
+            Wanted::new(DELIVERED, "True", DELIVERED, UNPROJECTED)
+        );
+        assert_eq!(unprojected.workloads, []);
+    }
+
+    #[test]
+    fn a_config_set_whose_edit_waits_is_not_delivered() {
+        let status = |generation: i64| -> ConfigSetStatus {
+            let status = json!({"request": "shop-1", "observedGeneration": generation, "conditions": [{"type": DELIVERED,
+                "status": "True", "reason": DELIVERED, "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]});
+            serde_json::from_value(status).expect("a status")
+        };
+        assert!(kept(&status(1), &status(1)).is_some());
+        assert_eq!(kept(&status(1), &status(2)), None);
     }
 }

@@ -86,7 +86,7 @@ pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
 
 /// Whether no rollout changes a `Delivered` condition with this reason any more.
 pub(crate) fn is_final_delivery(reason: &str) -> bool {
-    matches!(reason, "Delivered" | "Undone")
+    matches!(reason, "Delivered" | "Undone" | "Replaced")
 }
 
 /// Reads a list of conditions as whether it has a `Delivered` that a rollout may still change.

@@ -105,6 +105,9 @@ async fn project_all(object: &ConfigNamespace, courier: &CourierClient, context:
         let files = match source::files(object, projection, courier).await? {
             Ok(files) => files,
             Err(trouble) => {
+                progress
+                    .block((&projection.config_map_name, &trouble), object, context)
+                    .await?;
                 troubles.push(trouble);
                 continue;
             }

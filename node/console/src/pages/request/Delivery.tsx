@@ -15,6 +15,7 @@ const LOOKS: Record<string, [label: string, tone: string] | undefined> = {
   Failed: ["Failed", "danger"],
   RolloutFailed: ["Rollout failed", "danger"],
   RolloutBlocked: ["Rollout blocked", "warning"],
+  Replaced: ["Replaced", "neutral"],
   Undone: ["Undone", "warning"],
 };
 

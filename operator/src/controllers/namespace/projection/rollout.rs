@@ -39,7 +39,12 @@ pub(super) async fn roll_out(
     let old = progress.of(&projection.config_map_name).cloned();
     let mut observed = match observe::observe((owner, projection, stages), live, old, courier, context).await? {
         Ok(observed) => observed,
-        Err(trouble) => return Ok((vec![trouble], None)),
+        Err(trouble) => {
+            progress
+                .block((&projection.config_map_name, &trouble), owner, context)
+                .await?;
+            return Ok((vec![trouble], None));
+        }
     };
     // Pods are listed only for the stages that the plan gives a turn, and each answer may give the next stage one.
     let mut plan = plan::plan(&observed);

@@ -13,7 +13,7 @@ use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
 use serde_json::json;
 
 use super::model::{Observed, Plan, Step};
-use super::plan::record_undo;
+use super::plan::{record_restart, record_undo};
 use crate::controllers::namespace::model::Trouble;
 use crate::controllers::namespace::projection::config_maps;
 use crate::error::Error;
@@ -74,6 +74,20 @@ impl Progress {
         self.store(rollouts, owner, context).await
     }
 
+    /// Records what keeps the rollout of the projection `name` from being planned.
+    pub(in crate::controllers::namespace) async fn block(
+        &mut self,
+        (name, trouble): (&str, &Trouble),
+        owner: &ConfigNamespace,
+        context: &Context,
+    ) -> Result<(), Error> {
+        let Some(mut status) = self.of(name).cloned() else {
+            return Ok(());
+        };
+        status.blocked = Some(trouble.1.clone());
+        self.set(&status, owner, context).await
+    }
+
     async fn set(&mut self, status: &RolloutStatus, owner: &ConfigNamespace, context: &Context) -> Result<(), Error> {
         let mut rollouts = self.rollouts.clone();
         match rollouts
@@ -121,22 +135,30 @@ pub(super) async fn execute(
         context.tell(owner, happened).await;
     }
     for step in plan.steps {
-        match step {
-            Step::Write(write) => config_maps::write(owner, write, context).await?,
+        let (workload, denied) = match step {
+            Step::Write(write) => {
+                config_maps::write(owner, write, context).await?;
+                continue;
+            }
             Step::Restart { workload, uid, restart } => {
                 let patched = annotate(&namespace, (&workload, &uid), &restart, context).await;
-                troubles.extend(denial(&workload.to_string(), patched)?);
+                let denied = denial(&workload.to_string(), patched)?;
+                (workload, denied)
             }
-            Step::DeletePod { name, uid } => {
+            Step::DeletePod { workload, name, uid } => {
                 let deleted = delete_pod(&namespace, &name, uid, context).await;
-                troubles.extend(denial(&format!("pod {name}"), deleted)?);
+                (workload, denial(&format!("pod {name}"), deleted)?)
             }
             Step::Undo { id, digest, cause } => {
                 let refusal = undo(owner, (&id, digest), &cause, courier, context).await?;
                 record_undo(&mut status, id.as_str(), refusal.as_deref());
                 progress.set(&status, owner, context).await?;
+                continue;
             }
-        }
+        };
+        record_restart(&mut status, &workload, denied.as_ref().map(|(_, why)| why.as_str()));
+        progress.set(&status, owner, context).await?;
+        troubles.extend(denied);
     }
     Ok(troubles)
 }

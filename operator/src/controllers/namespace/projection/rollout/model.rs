@@ -49,6 +49,8 @@ pub(super) struct Workload {
     pub(super) config_maps: BTreeSet<String>,
     /// The restart annotation of its pod template.
     pub(super) restart: Option<String>,
+    /// Digest of its pod template without that annotation.
+    pub(super) template: String,
     /// Why it does not replace all of its pods by itself, and the fix.
     pub(super) hold: Option<&'static str>,
     /// Whether the counts describe its present spec.
@@ -74,6 +76,10 @@ pub(super) struct Pod {
     pub(super) unready: Option<String>,
     /// How it crash-loops, or cannot be created from its configuration.
     pub(super) crash: Option<String>,
+    /// Whether it was created a moment ago.
+    pub(super) is_young: bool,
+    /// Whether it waits for a node or an image, which no configuration causes.
+    pub(super) lacks_node_or_image: bool,
 }
 
 /// What is to be done, in this order.
@@ -99,8 +105,12 @@ pub(super) enum Step {
         uid: String,
         restart: String,
     },
-    /// Delete an unready pod with earlier content, for which its StatefulSet would wait forever.
-    DeletePod { name: String, uid: String },
+    /// Delete an unready pod with abandoned content, for which its StatefulSet would wait forever.
+    DeletePod {
+        workload: WorkloadRef,
+        name: String,
+        uid: String,
+    },
     /// Ask the nodes to undo a request.
     Undo {
         id: RequestId,
@@ -112,6 +122,11 @@ pub(super) enum Step {
 /// A log index as the status stores it.
 pub(super) fn revision(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
+}
+
+/// The log index in the restart annotation of `pod`.
+pub(super) fn revision_of(pod: &Pod) -> Option<i64> {
+    pod.restart.as_deref()?.split_once('-')?.0.parse().ok()
 }
 
 /// The first hex digits of `digest`.

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use confman_api::projection::Projection as Files;
-use confman_crds::{PROJECTION_DIGEST, PROJECTION_REVISION, RolloutStatus, StageStatus};
+use confman_api::ids::Period;
+use confman_api::projection::{Projection as Files, Publication};
+use confman_crds::{PROJECTION_DIGEST, PROJECTION_REVISION, RolloutStatus, StageStatus, WorkloadRef};
 use kube::ResourceExt as _;
 
 use super::history::History;
@@ -16,6 +17,10 @@ use crate::controllers::namespace::projection::plan::{self as config_map, Write,
 
 /// Changes of a rollout whose replacement is noticed.
 const MAX_CHANGES: usize = 64;
+/// The longest soak of a new change that comes with an undo.
+const HURRIED_SOAK: Period = Period::from_secs(30);
+/// The reason of trouble that does not stop a rollout.
+const CONTENT_LOST: &str = "ContentLost";
 /// Time between two looks at a rollout that waits for a person.
 const STOPPED_POLL: Duration = Duration::from_secs(15);
 
@@ -41,12 +46,14 @@ pub(super) fn plan(observed: &Observed<'_>) -> Plan {
         let holds_undone = |stage: &StageStatus| is_behind(stage) && since(stage.revision).undoes_earlier_change();
         let only_undoes = since(delivered_revision(&status)).only_undoes();
         let (own, later) = (&status.stages[place], &status.stages[place + 1..]);
+        let is_hurried = later.iter().any(holds_undone) || (only_undoes && !later.iter().any(is_behind));
         let turn = Turn {
             digest: &status.digest,
             revision: status.revision,
             // An undo waits for no other stage, unless a new change comes with it.
             is_due: earlier_have_passed || (only_undoes && (holds_undone(own) || !is_behind(own))),
-            skips_soak: later.iter().any(holds_undone) || (only_undoes && !later.iter().any(is_behind)),
+            max_soak: is_hurried.then_some(if only_undoes { Period::ZERO } else { HURRIED_SOAK }),
+            unprojected: &status.unprojected,
             taken: write(observed, &spec.config_map, observed.live).err(),
         };
         let planned = stage::plan(observed, spec, own, &turn);
@@ -57,6 +64,8 @@ pub(super) fn plan(observed: &Observed<'_>) -> Plan {
     }
     let (mut steps, troubles) = writes(observed, &status, &contents);
     steps.extend(actions);
+    let blocking = troubles.iter().find(|(reason, _)| *reason != CONTENT_LOST);
+    status.blocked = blocking.map(|(_, message)| message.clone());
     let is_stopped = matches!(phase(&status), Phase::Failed | Phase::Blocked);
     Plan {
         again: again.or(is_stopped.then_some(STOPPED_POLL)),
@@ -79,7 +88,8 @@ fn contents(observed: &Observed<'_>) -> BTreeMap<String, Files> {
     all.map(|files| (digest(&files), files)).collect()
 }
 
-/// The status of a new rollout. Workloads are taken to run what their `ConfigMap`s hold, so none is restarted for it.
+/// The status of a new rollout. Workloads are taken to run what their `ConfigMap`s hold, so only those that lack what is
+/// published get a turn.
 fn adopted(observed: &Observed<'_>) -> RolloutStatus {
     let mut status = RolloutStatus {
         config_map_name: observed.name.to_owned(),
@@ -87,13 +97,13 @@ fn adopted(observed: &Observed<'_>) -> RolloutStatus {
         revision: revision(observed.live.index),
         first_revision: 0,
         changes: Vec::new(),
+        replaced: Vec::new(),
+        unprojected: Vec::new(),
+        blocked: None,
         stages: Vec::new(),
     };
     status.stages = aligned(observed, &[], &status);
-    if let Some(oldest) = status.stages.iter().min_by_key(|stage| stage.revision) {
-        (status.digest, status.revision) = (oldest.digest.clone(), oldest.revision);
-    }
-    status.first_revision = status.revision;
+    status.first_revision = delivered_revision(&status);
     status
 }
 
@@ -152,6 +162,11 @@ fn retarget(observed: &Observed<'_>, status: &mut RolloutStatus, contents: &BTre
         // Changes that leave the content as it is. The live index would move with every write anywhere in the cluster.
         if let Some(last) = newer.iter().next_back().filter(|_| !is_running) {
             status.revision = revision(last.index);
+            remember(&mut status.replaced, newer.changes().filter(|found| found.is_replaced));
+            remember(
+                &mut status.unprojected,
+                newer.changes().filter(|found| !found.is_replaced),
+            );
         }
         return;
     }
@@ -165,7 +180,17 @@ fn retarget(observed: &Observed<'_>, status: &mut RolloutStatus, contents: &BTre
     }
     let changes = all.changes().rev().filter(|found| !found.is_replaced);
     status.changes = changes.take(MAX_CHANGES).map(|found| revision(found.index)).collect();
+    let is_lost = |found: &&Publication| found.is_replaced && !status.unprojected.contains(&revision(found.index));
+    remember(&mut status.replaced, all.changes().filter(is_lost));
     (status.digest, status.revision) = (live, index);
+}
+
+/// Adds the log indexes of `changes` to `indexes`, of which the newest stay.
+fn remember<'a>(indexes: &mut Vec<i64>, changes: impl Iterator<Item = &'a Publication>) {
+    indexes.extend(changes.map(|found| revision(found.index)));
+    indexes.sort_unstable();
+    indexes.dedup();
+    indexes.drain(..indexes.len().saturating_sub(MAX_CHANGES));
 }
 
 /// The writes that give each `ConfigMap` the content that `status` names. Snapshots come first, since a stage's `ConfigMap`
@@ -190,7 +215,7 @@ fn writes(
                 "ConfigMap {name} and its snapshot {} were both edited or deleted. It is written again at its stage's next turn",
                 snapshot(observed.name, digest)
             );
-            troubles.push(("ContentLost", message));
+            troubles.push((CONTENT_LOST, message));
             continue;
         };
         let files = Files {
@@ -208,6 +233,14 @@ fn writes(
 
 fn write(observed: &Observed<'_>, name: &str, files: &Files) -> Result<Write, Trouble> {
     config_map::plan(observed.owner, name, files, observed.config_maps.get(name))
+}
+
+/// Records the API server's answer to the restart of `workload`.
+pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef, denial: Option<&str>) {
+    let all = status.stages.iter_mut().flat_map(|stage| &mut stage.workloads);
+    for known in all.filter(|known| known.kind == workload.kind && known.name == workload.name) {
+        stage::note_denial(known, denial.map(str::to_owned));
+    }
 }
 
 /// Records the nodes' answer to the undo of the request `id`.

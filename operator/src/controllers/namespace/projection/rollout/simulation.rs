@@ -14,7 +14,7 @@ use serde_json::json;
 
 use super::model::{Observed, Plan, Pod, Step, Workload, snapshots};
 use super::observe::with_turn;
-use super::plan::{delivered_revision, plan, record_undo};
+use super::plan::{delivered_revision, plan, record_restart, record_undo};
 use crate::controllers::namespace::projection::plan::Write;
 
 pub(super) const OWN: &str = "/teams/shop";
@@ -39,7 +39,7 @@ pub(super) struct FakePod {
     uid: usize,
     restart: Option<String>,
     pub(super) values: Values,
-    age: usize,
+    pub(super) age: usize,
 }
 
 pub(super) struct Fake {
@@ -51,18 +51,27 @@ pub(super) struct Fake {
     pub(super) restarts: usize,
     /// Its pods crash whatever their values are.
     pub(super) is_broken: bool,
+    /// Pods with its newest annotation find no node.
+    pub(super) lacks_nodes: bool,
+    /// A policy denies its restart.
+    pub(super) is_denied: bool,
 }
 
 impl Fake {
     fn view(&self, pod: &FakePod) -> Pod {
         let has = |value: &str| pod.values.values().any(|found| found == value);
         let crashes = self.is_broken || has(BAD) || (has(BAD_IN_MAIN) && self.config_map == "shop");
+        let is_pending = self.lacks_nodes && pod.restart == self.spec.restart;
+        let crashes = crashes && !is_pending;
         Pod {
+            is_young: pod.age == 0,
+            lacks_node_or_image: is_pending,
             name: format!("{}-{}", self.name.name, pod.uid),
             uid: pod.uid.to_string(),
             restart: pod.restart.clone(),
             // Without a readiness probe, a pod that crashes is ready for a moment.
-            unready: (pod.age == 0 || has(HANGS) || (crashes && pod.age > 1)).then(|| "not ready".to_owned()),
+            unready: (pod.age == 0 || is_pending || has(HANGS) || (crashes && pod.age > 1))
+                .then(|| "not ready".to_owned()),
             crash: (crashes && pod.age > 3).then(|| "crash-looping".to_owned()),
         }
     }
@@ -111,7 +120,7 @@ impl Fake {
 /// A canary `Deployment`, and then a main workload.
 pub(super) struct World {
     owner: ConfigNamespace,
-    stages: Vec<Stage>,
+    pub(super) stages: Vec<Stage>,
     log: Vec<Entry>,
     pub(super) status: Option<RolloutStatus>,
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
@@ -150,6 +159,8 @@ impl World {
             pods: Vec::new(),
             restarts: 0,
             is_broken: false,
+            lacks_nodes: false,
+            is_denied: false,
         });
         let mut world = Self {
             owner,
@@ -280,6 +291,15 @@ impl World {
                 Step::Write(Write::Nothing) => {}
                 Step::Write(Write::Create(map) | Write::Replace(map, _) | Write::Renew(map)) => {
                     self.config_maps.insert(map.name_any(), *map);
+                }
+                Step::Restart { workload, .. }
+                    if self
+                        .workloads
+                        .iter()
+                        .any(|fake| fake.name == workload && fake.is_denied) =>
+                {
+                    record_restart(&mut status, &workload, Some("denied"));
+                    self.status = Some(status.clone());
                 }
                 Step::Restart { workload, restart, .. } => {
                     let fake = self.workloads.iter_mut().find(|fake| fake.name == workload);

@@ -1,5 +1,6 @@
 //! One stage's turn: restart its workloads, wait until they are ready, soak, and pass or fail.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use confman_api::ids::Period;
@@ -10,7 +11,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use super::history::History;
-use super::model::{Observed, Pod, Step, Workload, short};
+use super::model::{Observed, Pod, Step, Workload, revision, revision_of, short};
 use crate::controllers::namespace::model::Trouble;
 
 /// Time between two looks at pods that are being replaced.
@@ -28,8 +29,10 @@ pub(super) struct Turn<'a> {
     pub(super) revision: i64,
     /// Whether the stage may have that content.
     pub(super) is_due: bool,
-    /// Whether an undo is waiting for it.
-    pub(super) skips_soak: bool,
+    /// The longest soak, if an undo is waiting for it.
+    pub(super) max_soak: Option<Period>,
+    /// Log indexes of changes that no pod sees.
+    pub(super) unprojected: &'a [i64],
     /// Why its `ConfigMap` cannot be written.
     pub(super) taken: Option<Trouble>,
 }
@@ -63,16 +66,25 @@ pub(super) fn plan(observed: &Observed<'_>, spec: &Stage, old: &StageStatus, tur
     };
     match planned.status.restart.clone() {
         Some(restart) if is_current && turn.is_due => {
+            let abandoned = planned.status.delivered_revision.saturating_add(1)..=turn.revision;
             for (place, workload) in workloads.iter().enumerate() {
-                follow(&mut planned.status.workloads[place], workload, &restart);
-                if let Ok(workload) = workload {
-                    planned.steps.extend(steps(&spec.workloads[place], workload, &restart));
-                }
+                let known = &mut planned.status.workloads[place];
+                let step = workload.as_ref().ok().and_then(|workload| {
+                    note_health(known, workload, &restart);
+                    step(&spec.workloads[place], workload, &restart, &abandoned)
+                });
+                follow(known, workload, &restart);
+                // The step is tried again, and its denial stands until it succeeds.
+                let denial = known.denial.take().filter(|_| step.is_some());
+                note_denial(known, denial);
+                keep_deadline(known, workload, &restart, (spec.deadline, observed.now));
+                planned.steps.extend(step);
             }
+            fail(observed, old, &mut planned.status, &workloads, turn);
             planned.again = judge(observed, spec, &mut planned.status, &workloads, turn);
         }
         // Its turn was abandoned, and the next one has not come.
-        Some(_) => (planned.status.unready_since, planned.status.soaking_since) = (None, None),
+        Some(_) => stop_clocks(&mut planned.status),
         None => rest(&mut planned.status, &workloads),
     }
     planned.steps.extend(undos(observed, &mut planned.status));
@@ -124,6 +136,9 @@ fn known(old: &StageStatus, name: &WorkloadRef) -> WorkloadStatus {
         desired: 0,
         message: None,
         was_healthy: false,
+        template: None,
+        unready_since: None,
+        denial: None,
     })
 }
 
@@ -131,7 +146,46 @@ fn pods(workload: &Workload) -> &[Pod] {
     workload.pods.as_deref().unwrap_or_default()
 }
 
-/// Gives the stage the new content, and notes which workloads are healthy before it.
+fn crashes(workload: &Workload) -> bool {
+    pods(workload).iter().any(|pod| pod.crash.is_some())
+}
+
+/// Whether no other rollout is under way, and all pods are ready but those that an autoscaler has just added.
+fn is_healthy(workload: &Workload) -> bool {
+    let is_starting = |pod: &Pod| pod.unready.is_some() && pod.is_young && !pod.lacks_node_or_image;
+    let starting: i32 = pods(workload).iter().map(|pod| i32::from(is_starting(pod))).sum();
+    let is_ready = workload.available >= workload.desired
+        || (workload.available > 0 && workload.available + starting >= workload.desired);
+    is_ready && workload.is_observed && workload.updated >= workload.total && !crashes(workload)
+}
+
+/// Notes how a workload is until it is restarted. Unless it is blocked, that follows the write of its `ConfigMap` at once,
+/// so pods that turn unhealthy in between may have the change.
+fn note_health(known: &mut WorkloadStatus, workload: &Workload, restart: &str) {
+    if workload.restart.as_deref() == Some(restart) {
+        return;
+    }
+    let is_unchanged = known.state != State::Waiting && known.template.as_ref() == Some(&workload.template);
+    known.was_healthy = (known.was_healthy && is_unchanged) || is_healthy(workload);
+    known.template = Some(workload.template.clone());
+}
+
+/// Notes whether the API server denies the restart of a workload, which blocks it.
+pub(super) fn note_denial(known: &mut WorkloadStatus, denial: Option<String>) {
+    if denial.is_some() && known.state != State::Failed {
+        (known.state, known.message, known.unready_since) = (State::Waiting, denial.clone(), None);
+    }
+    known.denial = denial;
+}
+
+fn stop_clocks(status: &mut StageStatus) {
+    status.soaking_since = None;
+    for known in &mut status.workloads {
+        known.unready_since = None;
+    }
+}
+
+/// Gives the stage the new content.
 fn begin(observed: &Observed<'_>, status: &mut StageStatus, workloads: &[Result<&Workload, String>], turn: &Turn<'_>) {
     let is_interrupted = status.restart.is_some();
     let since_passed = History::between(&observed.publications, status.delivered_revision, turn.revision);
@@ -139,17 +193,18 @@ fn begin(observed: &Observed<'_>, status: &mut StageStatus, workloads: &[Result<
     let is_undone = since_passed.iter().any(is_of_last_turn) && !since_passed.changes().any(is_of_last_turn);
     let has_failed = status.failure.is_some();
     for (known, workload) in status.workloads.iter_mut().zip(workloads) {
-        known.was_healthy = workload.as_ref().is_ok_and(|workload| {
-            let crashes = pods(workload).iter().any(|pod| pod.crash.is_some());
-            // What an interrupted turn did to it does not count, if that is undone or only half rolled out.
-            let was_healthy = is_interrupted && known.was_healthy && (is_undone || !(has_failed || crashes));
-            was_healthy || (!crashes && workload.available >= workload.desired)
-        });
+        // What an interrupted turn did to it does not count, if that is undone or only half rolled out.
+        let is_excused = |workload: &&Workload| is_undone || !(has_failed || crashes(workload));
+        known.was_healthy &= is_interrupted && workload.as_ref().is_ok_and(is_excused);
+    }
+    if has_failed {
+        status.failed_revision = Some(status.revision);
     }
     turn.digest.clone_into(&mut status.digest);
     // With the digest alone, an undo would keep old pods that were recreated while the ConfigMap had the bad content.
     status.restart = Some(format!("{}-{}", turn.revision, short(turn.digest)));
-    (status.unready_since, status.soaking_since, status.failure) = (None, None, None);
+    (status.failure, status.change_blamed) = (None, false);
+    stop_clocks(status);
 }
 
 /// A stage that has passed.
@@ -161,6 +216,7 @@ fn rest(status: &mut StageStatus, workloads: &[Result<&Workload, String>]) {
             Err(why) => (State::Waiting, 0, Some(why.clone())),
         };
         (known.updated, known.was_healthy) = (known.desired, false);
+        (known.template, known.denial) = (None, None);
     }
 }
 
@@ -183,7 +239,15 @@ fn follow(known: &mut WorkloadStatus, workload: &Result<&Workload, String>, rest
     let is_counted = workload.restart.as_deref() == Some(restart) && workload.is_observed;
     let is_replaced = is_counted && workload.updated >= workload.desired.max(workload.total);
     known.desired = workload.desired;
-    known.updated = if is_counted { workload.updated } else { 0 };
+    if is_counted {
+        // Like `progressDeadlineSeconds`, the deadline counts from the last progress.
+        if workload.updated > known.updated {
+            known.unready_since = None;
+        }
+        known.updated = workload.updated;
+    } else if workload.restart.as_deref() != Some(restart) {
+        known.updated = 0;
+    }
     (known.state, known.message) = match workload.hold {
         _ if crash.is_some() => (State::Failed, crash),
         _ if is_replaced && workload.available >= workload.desired && unready.is_none() => {
@@ -194,24 +258,47 @@ fn follow(known: &mut WorkloadStatus, workload: &Result<&Workload, String>, rest
     };
 }
 
-fn steps(name: &WorkloadRef, workload: &Workload, restart: &str) -> Vec<Step> {
+/// The next write for a workload. Content with an `abandoned` log index has not passed its stage.
+fn step(name: &WorkloadRef, workload: &Workload, restart: &str, abandoned: &RangeInclusive<i64>) -> Option<Step> {
     if workload.restart.as_deref() != Some(restart) {
-        return vec![Step::Restart {
+        return Some(Step::Restart {
             workload: name.clone(),
             uid: workload.uid.clone(),
             restart: restart.to_owned(),
-        }];
+        });
     }
     // Before its controller has seen the template, it would recreate the pod as it was.
     if name.kind != WorkloadKind::StatefulSet || !workload.is_observed || workload.hold.is_some() {
-        return Vec::new();
+        return None;
     }
-    let is_stuck = |pod: &&Pod| pod.unready.is_some() && pod.restart.as_deref().is_some_and(|of| of != restart);
-    let delete = |pod: &Pod| Step::DeletePod {
-        name: pod.name.clone(),
-        uid: pod.uid.clone(),
-    };
-    pods(workload).iter().filter(is_stuck).map(delete).collect()
+    let stuck = pods(workload).iter().find(|pod| {
+        let is_abandoned = revision_of(pod).is_some_and(|at| abandoned.contains(&at));
+        pod.unready.is_some() && is_abandoned && pod.restart.as_deref() != Some(restart)
+    })?;
+    Some(Step::DeletePod {
+        workload: name.clone(),
+        name: stuck.name.clone(),
+        uid: stuck.uid.clone(),
+    })
+}
+
+/// Fails a workload that is late. The time before the restart, in which the operator may have been down, does not count.
+fn keep_deadline(
+    known: &mut WorkloadStatus,
+    workload: &Result<&Workload, String>,
+    restart: &str,
+    (deadline, now): (Period, Timestamp),
+) {
+    let is_restarted = workload
+        .as_ref()
+        .is_ok_and(|found| found.restart.as_deref() == Some(restart));
+    if known.state != State::RollingOut || !is_restarted {
+        known.unready_since = None;
+    } else if elapsed(&mut known.unready_since, now) > i64::from(deadline.as_secs()) {
+        let why = known.message.take().map(|why| format!("; {why}")).unwrap_or_default();
+        known.message = Some(format!("not ready within the deadline of {deadline}{why}"));
+        known.state = State::Failed;
+    }
 }
 
 /// Seconds since `time`, which becomes `now` if it is unset.
@@ -221,7 +308,7 @@ fn elapsed(time: &mut Option<String>, now: Timestamp) -> i64 {
     now.duration_since(since).as_secs()
 }
 
-/// Passes or fails the stage, or keeps its clocks. Gives the time until the next look while it runs.
+/// Passes the stage once it has soaked. Gives the time until the next look while it runs.
 fn judge(
     observed: &Observed<'_>,
     spec: &Stage,
@@ -229,24 +316,6 @@ fn judge(
     workloads: &[Result<&Workload, String>],
     turn: &Turn<'_>,
 ) -> Option<Duration> {
-    // The deadline does not count the time before the restart, in which the operator may have been down.
-    let is_late = |known: &WorkloadStatus, workload: &Result<&Workload, String>| {
-        known.state == State::RollingOut && workload.as_ref().is_ok_and(|found| found.restart == status.restart)
-    };
-    let late = status.workloads.iter().zip(workloads);
-    let late: Vec<_> = late.map(|(known, workload)| is_late(known, workload)).collect();
-    if !late.contains(&true) {
-        status.unready_since = None;
-    } else if elapsed(&mut status.unready_since, observed.now) > i64::from(spec.deadline.as_secs()) {
-        for (known, _) in status.workloads.iter_mut().zip(late).filter(|(_, is_late)| *is_late) {
-            let why = known.message.take().map(|why| format!("; {why}")).unwrap_or_default();
-            known.message = Some(format!("not ready within the deadline of {}{why}", spec.deadline));
-            known.state = State::Failed;
-        }
-    }
-    if status.failure.is_none() {
-        fail(observed, status);
-    }
     let has = |state| status.workloads.iter().any(|known| known.state == state);
     let has_failed = status.failure.is_some();
     if has(State::Failed) || has(State::Waiting) || has(State::RollingOut) {
@@ -257,10 +326,10 @@ fn judge(
         }
         return is_running.then_some(POLL);
     }
-    let soak = match (has_failed, turn.skips_soak) {
+    let soak = match (has_failed, turn.max_soak) {
         (true, _) => spec.soak.max(RECOVERY_SOAK),
-        (false, true) => Period::ZERO,
-        (false, false) => spec.soak,
+        (false, Some(max)) => spec.soak.min(max),
+        (false, None) => spec.soak,
     };
     let left = i64::from(soak.as_secs()) - elapsed(&mut status.soaking_since, observed.now);
     if left > 0 || !status.pending_undos.is_empty() {
@@ -272,17 +341,54 @@ fn judge(
         );
     }
     (status.restart, status.soaking_since) = (None, None);
-    (status.failure, status.failed_revision) = (None, None);
+    (status.failure, status.failed_revision, status.change_blamed) = (None, None, false);
     rest(status, workloads);
     None
 }
 
-/// If a workload has failed, says why and decides what is undone for it.
-fn fail(observed: &Observed<'_>, status: &mut StageStatus) {
-    let failed = status.workloads.iter().filter(|known| known.state == State::Failed);
-    let Some(failed) = failed.min_by_key(|known| !known.was_healthy) else {
+/// Whether a pod with the restart annotation of its template crash-loops.
+fn has_new_crash(workload: &Workload) -> bool {
+    pods(workload)
+        .iter()
+        .any(|pod| pod.crash.is_some() && pod.restart == workload.restart)
+}
+
+/// Why the failure of a workload is not taken to be caused by the change.
+fn other_cause(known: &WorkloadStatus, workload: &Workload) -> Option<&'static str> {
+    let unready = || pods(workload).iter().filter(|pod| pod.unready.is_some());
+    if !known.was_healthy {
+        Some("the workload was unhealthy before")
+    } else if known.template.as_ref() != Some(&workload.template) {
+        Some("its pod template was changed during the rollout")
+    } else if !has_new_crash(workload) && unready().next().is_some() && unready().all(|pod| pod.lacks_node_or_image) {
+        Some("its pods wait for a node or an image")
+    } else {
+        None
+    }
+}
+
+/// If a workload has failed, says why and decides what is undone for it. A failure with another cause does not hide the next.
+fn fail(
+    observed: &Observed<'_>,
+    old: &StageStatus,
+    status: &mut StageStatus,
+    workloads: &[Result<&Workload, String>],
+    turn: &Turn<'_>,
+) {
+    let is_first = status.failure.is_none();
+    let failed = status.workloads.iter().zip(workloads).filter_map(|(known, workload)| {
+        let workload = workload.as_ref().ok().filter(|_| known.state == State::Failed)?;
+        // A missed deadline is judged once: a pod that gets its node afterwards is unready while it starts.
+        let mut before = old.workloads.iter().filter(|before| before.state == State::Failed);
+        let is_judged = !is_first && before.any(|before| (before.kind, &before.name) == (known.kind, &known.name));
+        (!is_judged || has_new_crash(workload)).then(|| (known, other_cause(known, workload)))
+    });
+    let Some((failed, other_cause)) = failed.min_by_key(|(_, other_cause)| other_cause.is_some()) else {
         return;
     };
+    if status.change_blamed || (!is_first && other_cause.is_some()) {
+        return;
+    }
     let why = failed.message.as_deref().unwrap_or_default();
     let cause = format!("stage {} failed: {:?} {}: {why}", status.name, failed.kind, failed.name);
     let history = History::between(&observed.publications, status.delivered_revision, status.revision);
@@ -293,12 +399,13 @@ fn fail(observed: &Observed<'_>, status: &mut StageStatus) {
     };
     let is_own = |found: &&Publication| found.namespace.as_str() == observed.owner.spec.path;
     let undoable = history.changes().rev().filter(is_own);
+    let undoable = undoable.filter(|found| !turn.unprojected.contains(&revision(found.index)));
     let undoable = undoable.filter(|found| found.auto_undo && !found.is_undone && !found.is_replaced);
     let undoable: Vec<_> = undoable
         .filter_map(|found| Some(found.request_id.as_ref()?.to_string()))
         .collect();
-    let excuse = if !failed.was_healthy {
-        Some("the workload was unhealthy before")
+    let excuse = if other_cause.is_some() {
+        other_cause
     } else if history.changes().any(has_failed_before) {
         Some("an earlier change has failed here and was not undone")
     } else if undoable.is_empty() {
@@ -306,7 +413,7 @@ fn fail(observed: &Observed<'_>, status: &mut StageStatus) {
     } else {
         None
     };
-    status.failed_revision = Some(status.revision);
+    status.change_blamed = other_cause.is_none();
     match excuse {
         Some(excuse) => status.failure = Some(format!("{cause}. Nothing is undone: {excuse}")),
         None => (status.failure, status.pending_undos) = (Some(cause), undoable),

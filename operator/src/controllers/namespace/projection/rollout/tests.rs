@@ -1,8 +1,10 @@
 //! Rollouts in the simulation.
 
+use confman_api::ids::Period;
 use confman_crds::StageStatus;
 use confman_crds::WorkloadKind::{Deployment, StatefulSet};
 
+use super::model::Step;
 use super::simulation::{BAD, BAD_IN_MAIN, DEADLINE, HANGS, OWN, PARENT, SOAK, World};
 use crate::controllers::delivery::of_rollouts;
 
@@ -129,10 +131,12 @@ fn an_undo_by_a_person_interrupts_the_rollout_of_another_change() {
     let mut world = world();
     let first = world.publish(OWN, "colour", "red");
     world.until(is_delivered);
+    world.stages[0].soak = Period::from_secs(600);
     world.publish(OWN, "size", "large");
     world.run(1);
     world.undo(first);
-    assert!(world.until(|world| world.values("shop")["colour"] == "blue") < SOAK);
+    let took = world.until(|world| world.values("shop")["colour"] == "blue");
+    assert!((30..45).contains(&took), "the other change soaks briefly: {took} s");
 }
 
 #[test]
@@ -297,7 +301,6 @@ fn random_publishes_undos_kills_and_evictions_end_with_every_pod_on_the_live_val
                 2 => last = world.publish(OWN, key, [BAD, BAD_IN_MAIN, HANGS][random(3)]),
                 _ => last = world.publish(OWN, key, ["red", "green", "blue"][random(3)]),
             }
-            // An undo takes a change that comes with it past the soak, so what crashes late may get through.
             for _ in 0..random(2 * SOAK) {
                 world.reconcile();
                 world.tick();
@@ -312,4 +315,167 @@ fn random_publishes_undos_kills_and_evictions_end_with_every_pod_on_the_live_val
         }
         assert!(is_delivered(&world), "seed {seed}: {:#?}", world.status);
     }
+}
+
+#[test]
+fn only_stateful_set_pods_with_abandoned_content_are_deleted_and_one_at_a_time() {
+    let deletions = |world: &World| {
+        let steps = world.plan().steps;
+        steps
+            .iter()
+            .filter(|step| matches!(step, Step::DeletePod { .. }))
+            .count()
+    };
+    let restart_main = |world: &mut World, colour, restarts| {
+        world.publish(OWN, "colour", colour);
+        world.until(|world| world.restarts()[1] == restarts);
+    };
+    let mut world = World::new(StatefulSet, usize::MAX);
+    world.publish(OWN, "colour", "red");
+    world.until(is_delivered);
+    restart_main(&mut world, "green", 2);
+    world.workloads[1].is_broken = true;
+    assert_eq!(deletions(&world), 0, "the old pod has content that passed");
+    world.workloads[1].is_broken = false;
+    world.until(|world| stage(world, 1).soaking_since.is_some());
+    world.workloads[1].is_broken = true;
+    restart_main(&mut world, "white", 3);
+    assert_eq!(deletions(&world), 1);
+}
+
+#[test]
+fn a_slow_rollout_that_makes_progress_meets_its_deadline() {
+    let mut world = world();
+    world.workloads[0].spec.desired = 40;
+    world.run(45);
+    world.publish(OWN, "colour", "red");
+    assert!(world.until(is_delivered) > DEADLINE);
+    assert!(world.undone.is_empty());
+}
+
+#[test]
+fn an_image_rollout_before_or_during_the_turn_undoes_nothing() {
+    for (is_before, why) in [(true, "unhealthy before"), (false, "pod template was changed")] {
+        let mut world = world();
+        world.publish(OWN, "colour", "red");
+        if is_before {
+            world.workloads[0].spec.is_observed = false;
+        }
+        world.run(1);
+        if !is_before {
+            world.workloads[0].spec.template = "another image".to_owned();
+        }
+        world.workloads[0].is_broken = true;
+        world.run(2 * DEADLINE);
+        assert!(
+            world.undone.is_empty() && said(&world).contains(why),
+            "{}",
+            said(&world)
+        );
+    }
+}
+
+#[test]
+fn a_pod_without_a_node_undoes_nothing_unless_it_crashes_later() {
+    for value in ["red", BAD] {
+        let mut world = world();
+        let change = world.publish(OWN, "colour", value);
+        world.run(1);
+        world.workloads[0].lacks_nodes = true;
+        world.run(2 * DEADLINE);
+        assert!(said(&world).contains("a node or an image"), "{}", said(&world));
+        world.workloads[0].lacks_nodes = false;
+        world.workloads[0].pods.iter_mut().for_each(|pod| pod.age = 0);
+        world.until(is_delivered);
+        assert_eq!(world.undone.contains_key(&change), value == BAD);
+    }
+}
+
+#[test]
+fn a_workload_that_was_blocked_or_scaling_up_at_first_still_undoes() {
+    for is_blocked in [true, false] {
+        let mut world = world();
+        if !is_blocked {
+            world.workloads[0].spec.desired = 3;
+            world.tick();
+        }
+        let opt_in = world.workloads[0].spec.opt_in.take_if(|_| is_blocked);
+        let change = world.publish(OWN, "colour", BAD);
+        world.run(2);
+        if is_blocked {
+            world.workloads[0].spec.opt_in = opt_in;
+        }
+        world.until(|world| undone(world) == [change]);
+    }
+}
+
+#[test]
+fn a_healthy_workload_undoes_also_after_an_unhealthy_one_has_failed() {
+    for value in [BAD, HANGS] {
+        let mut world = world();
+        let canary = world.stages.remove(0);
+        world.stages[0].workloads.extend(canary.workloads);
+        world.workloads[0].spec.config_maps = ["shop".to_owned()].into();
+        world.workloads[0].is_broken = true;
+        world.workloads[1].is_denied = true;
+        world.run(5);
+        let change = world.publish(OWN, "colour", value);
+        for second in 0..2 * DEADLINE {
+            world.workloads[1].is_denied = second < 10;
+            world.reconcile();
+            world.tick();
+            assert!(
+                second != 9 || said(&world).contains("unhealthy before"),
+                "{}",
+                said(&world)
+            );
+        }
+        assert_eq!(undone(&world), [change], "{value}");
+    }
+}
+
+#[test]
+fn adoption_does_not_spread_a_leftover_config_map() {
+    let mut world = world();
+    let leftover = world.config_maps["shop-canary"].clone();
+    world.publish(OWN, "colour", "red");
+    world.until(is_delivered);
+    let live = world.status.take().expect("it is adopted").digest;
+    world.config_maps.insert("shop-canary".to_owned(), leftover);
+    assert_eq!(world.plan().status.digest, live);
+    world.run(1);
+    world.until(is_delivered);
+    assert_eq!(world.restarts()[1], 1);
+}
+
+#[test]
+fn changes_that_no_pod_gets_are_recorded() {
+    let mut world = world();
+    world.is_window_over = true;
+    let replaced = world.publish(OWN, "colour", BAD);
+    world.run(DEADLINE);
+    world.publish(OWN, "colour", "green");
+    world.until(is_delivered);
+    let unprojected = world.publish(OWN, "colour", "green");
+    world.run(1);
+    let status = world.status.expect("it is adopted");
+    let expected = [replaced, unprojected].map(|index| vec![super::model::revision(index)]);
+    assert_eq!([status.replaced, status.unprojected], expected);
+}
+
+#[test]
+fn a_denied_restart_blocks_the_rollout_but_no_later_publish() {
+    let mut world = world();
+    world.workloads[0].is_denied = true;
+    world.publish(OWN, "colour", "red");
+    world.run(2);
+    assert_eq!(said(&world), "RolloutBlocked: Deployment canary (0/2): denied");
+    let plan = world.plan();
+    assert_eq!(Some(plan.status), world.status, "the status does not flap");
+    assert_eq!(plan.again.map(|again| again.as_secs()), Some(15));
+    world.publish(OWN, "size", "large");
+    world.run(1);
+    assert_eq!(world.values("shop-canary"), world.live().data);
+    world.workloads[0].is_denied = false;
+    world.until(is_delivered);
 }

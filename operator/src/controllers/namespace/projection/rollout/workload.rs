@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use confman_api::digest::Digest;
 use confman_crds::{ROLLOUT_OPT_IN, ROLLOUT_RESTART, WorkloadKind, WorkloadRef};
 use confman_translate::text::cut;
 use jiff::{SignedDuration, Timestamp};
@@ -11,13 +12,22 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use kube::ResourceExt as _;
 use kube::core::Selector;
 
-use super::model::{Pod, Workload};
+use super::model::{Pod, Workload, short};
 
 const PAUSED: &str = "it is paused, so its pods keep the old values. Resume it with kubectl rollout resume";
 const ON_DELETE: &str = "its updateStrategy is OnDelete. Delete its pods to give them the change, or use RollingUpdate";
 const PARTITIONED: &str = "updateStrategy.rollingUpdate.partition keeps some pods on the old values. Lower it to 0";
 /// The kubelet resets a container's back-off after it has run this long.
 const RECOVERED: SignedDuration = SignedDuration::from_mins(10);
+/// A pod that is unready for no longer than this is taken to be starting.
+const STARTING: SignedDuration = SignedDuration::from_mins(1);
+/// Reasons for which a container waits for its image.
+const NO_IMAGE: [&str; 4] = [
+    "ErrImagePull",
+    "ImagePullBackOff",
+    "ErrImageNeverPull",
+    "InvalidImageName",
+];
 /// Longest text of the kubelet or scheduler that is repeated.
 const MAX_DETAIL_BYTES: usize = 256;
 
@@ -91,11 +101,18 @@ fn common(
             .metadata
             .as_ref()
             .and_then(|of| annotation(of, ROLLOUT_RESTART)),
+        template: template_digest(template),
         is_observed: observed >= metadata.generation,
         // The API server has validated it. Pods are also told apart by their owner.
         selector: Selector::try_from(selector).unwrap_or_default().to_string(),
         ..Workload::default()
     }
+}
+
+fn template_digest(template: &PodTemplateSpec) -> String {
+    let mut metadata = template.metadata.clone().unwrap_or_default();
+    metadata.annotations.get_or_insert_default().remove(ROLLOUT_RESTART);
+    short(&Digest::of_canonical(&(metadata, &template.spec)).to_string())
 }
 
 fn config_maps(spec: &PodSpec) -> BTreeSet<String> {
@@ -139,8 +156,9 @@ pub(super) fn of_pod(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp
     };
     let condition = |type_: &str| status.conditions.iter().flatten().find(|found| found.type_ == type_);
     let crash = containers().find_map(|container| crash(container, now));
+    let unscheduled = condition("PodScheduled").filter(|scheduled| scheduled.status == "False");
+    let mut reasons = containers().filter_map(|found| found.state.as_ref()?.waiting.as_ref()?.reason.as_deref());
     let unready = condition("Ready").is_none_or(|ready| ready.status != "True").then(|| {
-        let unscheduled = condition("PodScheduled").filter(|scheduled| scheduled.status == "False");
         let unscheduled = unscheduled.map(|found| detailed("not scheduled", found.message.as_deref()));
         let why = crash.clone().or(unscheduled).or_else(|| containers().find_map(waiting));
         why.unwrap_or_else(|| "not ready".to_owned())
@@ -151,6 +169,10 @@ pub(super) fn of_pod(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp
         restart: pod.annotations().get(ROLLOUT_RESTART).cloned(),
         unready,
         crash,
+        is_young: pod
+            .creation_timestamp()
+            .is_some_and(|at| now.duration_since(at.0) < STARTING),
+        lacks_node_or_image: unscheduled.is_some() || reasons.any(|reason| NO_IMAGE.contains(&reason)),
     })
 }
 
@@ -254,6 +276,27 @@ mod tests {
             pod("shop-canary-abc", &json!({})).is_none(),
             "it is another Deployment's"
         );
+    }
+
+    #[test]
+    fn a_missing_image_and_a_changed_template_are_noticed() {
+        for (reason, lacks) in [
+            ("ImagePullBackOff", true),
+            ("ErrImagePull", true),
+            ("ContainerCreating", false),
+        ] {
+            let pod =
+                pod("shop-abc", &json!({"state": {"waiting": {"reason": reason}}})).expect("it is the Deployment's");
+            assert_eq!(pod.lacks_node_or_image, lacks, "{reason}");
+        }
+        let template = |metadata: Value, image: &str| {
+            let template = json!({"metadata": metadata, "spec": {"containers": [{"name": "a", "image": image}]}});
+            let object = json!({"spec": {"selector": {}, "template": template}});
+            of_deployment(serde_json::from_value(object).expect("a Deployment")).template
+        };
+        let restarted = json!({"annotations": {ROLLOUT_RESTART: "7-b"}});
+        assert_eq!(template(json!({}), "v1"), template(restarted, "v1"));
+        assert_ne!(template(json!({}), "v1"), template(json!({}), "v2"));
     }
 
     #[test]
