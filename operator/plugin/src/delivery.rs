@@ -41,8 +41,10 @@ pub(crate) fn look(object: &PublishRequest) -> Look {
         (Some(ended), _) => return ControlFlow::Break(ended),
         (None, _) => return ControlFlow::Continue(verdict::standing(object)),
     };
+    // The operator writes it together with the state, so none will follow.
     let Some(delivered) = condition(status) else {
-        return ControlFlow::Continue(format!("{} is published; waiting for its rollout", object.name_any()));
+        let why = format!("{published}\nNo rollout reports its delivery; see the conditions of its ConfigNamespace");
+        return ControlFlow::Break(Err(Kind::Refused.because(why)));
     };
     let (name, reason, message) = (object.name_any(), delivered.reason.as_str(), &delivered.message);
     match reason {
@@ -104,7 +106,10 @@ mod tests {
             published(&[(DELIVERED, "False", "RollingOut")]),
             ControlFlow::Continue(progress.to_owned())
         );
-        assert!(published(&[]).is_continue(), "the rollout has not been reported yet");
+        assert!(
+            matches!(published(&[]), ControlFlow::Break(Err(_))),
+            "the rollout was removed"
+        );
         for done in [(DELIVERED, "True", "Delivered"), ("Ready", "True", "AlreadyPublished")] {
             assert!(matches!(published(&[done]), ControlFlow::Break(Ok(_))), "{done:?}");
         }

@@ -74,7 +74,7 @@ impl Difference {
     /// The change that takes this one back.
     pub(crate) fn inverse(self) -> Self {
         Self {
-            text: changes::inverse(&self.text),
+            text: undo_text(&self.text),
             ..self
         }
     }
@@ -85,6 +85,11 @@ impl Difference {
         let missing = missing.map(|why| format!("{WAITING}The rest cannot be shown: {}{WAITING:#}\n", plain(why)));
         diff_lines(&self.text) + &missing.unwrap_or_default()
     }
+}
+
+/// What undoing the change in `text` does.
+pub(crate) fn undo_text(text: &str) -> String {
+    format!("The undo makes this change:\n{}", changes::inverse(text))
 }
 
 async fn whole(connection: &Connection, object: &PublishRequest) -> Result<String, Failure> {

@@ -131,10 +131,15 @@ pub(crate) fn of_review(object: &PublishRequest, reviewer: &str, decision: Decis
     if let Some(refusal) = of_refusals(&status.refused_reviews, &status.reviews, reviewer) {
         return ControlFlow::Break(Err(refusal));
     }
+    if decision == Decision::Undo {
+        let name = object.name_any();
+        return match undone(status) {
+            Some(undone) => ControlFlow::Break(Ok(format!("{name}: {undone}"))),
+            None => ControlFlow::Continue(format!("{name} is not undone yet")),
+        };
+    }
     let mut steps = status.recorded.iter().skip(before);
-    let answer = if decision == Decision::Undo {
-        undone(status).map(|undone| Ok(format!("{}: {undone}", object.name_any())))
-    } else if steps.any(|step| step.step == decision.step()) {
+    let answer = if steps.any(|step| step.step == decision.step()) {
         of_step(object, status, decision)
     } else {
         // Somebody else may have ended it.
@@ -228,7 +233,7 @@ impl Decision {
         self.into()
     }
 
-    /// The step that the cluster records for it.
+    /// The step that the cluster records for it. An undo is in `status.undone` instead.
     pub(crate) const fn step(self) -> &'static str {
         match self {
             Self::Approve => "Approved",

@@ -49,6 +49,7 @@ fn explain(object: &PublishRequest) -> Explanation {
     let stalled = why_stalled(&status);
     let (why, next) = match (state(object), stalled) {
         ("PendingReview", _) => waiting(object, &status),
+        ("Approved", _) if outdated(&status).is_some() => waiting(object, &status),
         ("Approved", _) if let Some(held) = held(&status) => (
             format!("{name} is {held}."),
             format!(

@@ -1,5 +1,6 @@
 //! What is told about a request: each step that is new, an undo, and each review that was refused, with the actor's name.
 
+use confman_api::principal::Principal;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone};
 use confman_translate::terms::UNDONE;
 
@@ -68,6 +69,14 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
             "AlreadyApplied",
             format!("{actor} resubmitted what was published as version {version}: {NOT_LIVE}"),
         ),
+        // The leader ended it, when its time had come.
+        "Superseded" if *actor == Principal::courier().to_string() => {
+            let stalled = status.conditions.iter().find(|found| found.type_ == "Stalled");
+            (
+                "Superseded",
+                stalled.map(|found| found.message.clone()).unwrap_or_default(),
+            )
+        }
         other => (other, format!("{} by {actor}", other.to_lowercase())),
     };
     Happened {

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::command::decide::{Remark, is_confirmed, is_read, unread};
 use crate::connection::Options;
-use crate::difference::impact_text;
+use crate::difference::{impact_text, undo_text};
 use crate::failure::{Failure, Kind};
 use crate::nodes::{Nodes, all};
 use crate::output::write;
@@ -155,7 +155,7 @@ fn describe(request: &PublishRequestView, decision: Option<Decision>) -> String 
     let diff = review.and_then(|review| review.diff.as_ref());
     let mut diff = diff.map(changes::all).unwrap_or_default();
     if decision == Some(Decision::Undo) {
-        diff = changes::inverse(&diff);
+        diff = undo_text(&diff);
     }
     let diff = diff_lines(&diff);
     format!(
@@ -251,7 +251,7 @@ pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -
         // Says why before it asks; without a window the nodes do, afterwards.
         let refusals = request.review.as_ref().and_then(|review| review.refusals.as_ref());
         if let Some(refusal) = refusals.and_then(|refusals| refusals.undo.as_ref()) {
-            return Err(Kind::Refused.because(format!("cannot undo {name}: {}", refusal.message)));
+            return Err(Kind::Refused.because(format!("{name}: {}", refusal.message)));
         }
     } else if request.state.is_final() {
         return Err(Kind::Refused.because(format!("{name} is {}: it can no longer be reviewed", request.state)));
