@@ -180,7 +180,7 @@ pub struct NodeLimits {
     #[garde(range(min = 2, max = 1_000_000))]
     pub max_watches: Option<i64>,
     /// Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default:
-    /// 1024.
+    /// three quarters of `maxWatches`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 1_000_000))]
     pub max_watches_per_principal: Option<i64>,

@@ -24,6 +24,7 @@ use tokio::sync::Semaphore;
 
 use self::extract::call::{Call, read_problem, storage_problem};
 use self::extract::work::Places;
+use self::response::view_cache::ViewCache;
 use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
 use crate::raft::Raft;
@@ -90,6 +91,8 @@ pub struct App {
     pub internal_places: Arc<Places>,
     /// Bytes of large bodies that may be in memory at once, by who sends them.
     pub bodies: Shares<Principal>,
+    /// Rendered effective views.
+    pub views: ViewCache,
     /// Exports and verifications of the audit that may read at once.
     pub audit_walks: Arc<Semaphore>,
     /// Files that may be parsed at once.

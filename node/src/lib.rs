@@ -1,7 +1,7 @@
 //! One node of a Confman cluster: Raft between nodes, HTTP towards clients and the operator.
 //!
 //! Imports point down: [`cli`], [`node`], [`http`], [`tasks`], [`raft`], then [`auth`], [`secrets`] and [`net`], then
-//! [`telemetry`], [`egress`], [`shares`] and [`time`].
+//! [`telemetry`], [`egress`], [`budget`], [`shares`] and [`time`].
 //! [`raft::propose`] is the one write path and [`raft::read`] the one read path.
 //! Rules are in `confman-core`, storage in `confman-store`, the HTTP contract in `confman-api`.
 
@@ -11,6 +11,7 @@
 )]
 
 pub mod auth;
+pub mod budget;
 pub mod cli;
 pub mod egress;
 pub mod http;

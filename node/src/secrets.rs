@@ -90,6 +90,8 @@ struct Keys {
     /// Name of the key that seals.
     current: String,
     by_name: BTreeMap<String, SealingKey>,
+    /// Digest of the file.
+    fingerprint: Digest,
 }
 
 /// Where a value stands.
@@ -129,6 +131,7 @@ impl Keys {
             current: current.ok_or(KeysError::Count)?,
             names,
             by_name,
+            fingerprint: Digest::of(text.as_bytes()),
         })
     }
 
@@ -142,6 +145,11 @@ impl Secrets {
     /// Name of the key that seals now; none without keys.
     pub fn current_name(&self) -> Option<String> {
         self.keys.load().as_ref().map(|keys| keys.current.clone())
+    }
+
+    /// Changes whenever the keys do.
+    pub(crate) fn fingerprint(&self) -> Option<Digest> {
+        self.keys.load().as_ref().map(|keys| keys.fingerprint)
     }
 
     /// Names of all keys that open, in the order of the file.

@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 /// What is shared between `K`s. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Shares<K: Ord>(Arc<Mutex<Taken<K>>>);
+pub struct Shares<K: Ord>(Arc<Mutex<Taken<K>>>, Arc<Notify>);
 
 #[derive(Debug)]
 struct Taken<K: Ord> {
@@ -42,16 +43,33 @@ pub struct Share<K: Ord> {
 impl<K: Ord + Clone> Shares<K> {
     /// `all` of it is free.
     pub fn new(all: usize) -> Self {
-        Self(Arc::new(Mutex::new(Taken {
+        let taken = Taken {
             all,
             free: all,
             by_holder: BTreeMap::new(),
-        })))
+        };
+        Self(Arc::new(Mutex::new(taken)), Arc::default())
     }
 
     /// `amount` of it for `holder`; none if they would have more than is free.
     pub fn take(&self, holder: K, amount: usize) -> Option<Share<K>> {
         self.take_within(Quota::Fair, holder, amount)
+    }
+
+    /// As [`Self::take`], waiting until others have returned enough.
+    pub async fn take_when_free(&self, holder: K, amount: usize) -> Share<K> {
+        loop {
+            let returned = self.1.notified();
+            if let Some(share) = self.take(holder.clone(), amount) {
+                return share;
+            }
+            returned.await;
+        }
+    }
+
+    /// How much there is.
+    pub fn total(&self) -> usize {
+        self.0.lock().all
     }
 
     /// `amount` of it for `holder`, if it is free and within `quota`.
@@ -92,6 +110,8 @@ impl<K: Ord> Drop for Share<K> {
                 taken.by_holder.remove(&self.holder);
             }
         }
+        drop(taken);
+        self.of.1.notify_waiters();
     }
 }
 

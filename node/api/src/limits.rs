@@ -55,7 +55,7 @@ limits! {
     VALUE_DEPTH = "value-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of JSON in a body.";
     SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema; 262144 bytes at cluster version 1.";
     BODY = "body", 2 * 1024 * 1024, "bytes", "Largest body of a request; a value in base64 fits.";
-    BODIES = "bodies", 256 * 1024 * 1024, "bytes", "Most bytes of all bodies over 64 KiB that a node works on at once, half of them for one principal if it is alone; others wait.";
+    BODIES = "bodies", 16 * 1024 * 1024, "bytes", "Most bytes of all bodies over 4 KiB in flight, half of them for one principal if it is alone: 1/32 of `--memory-limit`. Others wait up to 10 seconds.";
     BODY_TIME = "body-time", 30_000, "ms", "Longest time until the body of a request is complete.";
     HEADER = "header", 16 * 1024, "bytes", "Largest header of a request, all lines together.";
     HEADER_LINES = "header-lines", 64, "lines", "Most header lines of a request.";
@@ -69,7 +69,7 @@ limits! {
     STREAMS = "streams", 256, "requests", "Most requests at once on one connection (HTTP/2).";
     LONG_POLL = "long-poll", 60_000, "ms", "Longest `wait` of a read, on top of the time for one request.";
     WATCHES = "watches", 16_384, "watches", "Most streams and waiting reads of a node at once (`--max-watches`).";
-    WATCHES_OF_ONE = "watches-of-one", 1_024, "watches", "Most of them for one principal (`--max-watches-per-principal`).";
+    WATCHES_OF_ONE = "watches-of-one", WATCHES.value / 4 * 3, "watches", "Most of them for one principal: three quarters (`--max-watches-per-principal`).";
     WATCH_VALUE = "watch-value", 64 * 1024, "bytes", "Largest value that a stream carries; larger ones are to be read.";
     HEARTBEAT = "heartbeat", 15_000, "ms", "Longest time that a stream is silent.";
     STANDSTILL = "standstill", 60_000, "ms", "Longest time that a client may take nothing of an answer, or less than 16 KiB of it where it has several at once (HTTP/2).";

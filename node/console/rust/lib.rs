@@ -95,7 +95,8 @@ fn file(
     }
 }
 
-fn accepts_gzip(headers: &HeaderMap) -> bool {
+/// True if `Accept-Encoding` allows gzip.
+pub fn accepts_gzip(headers: &HeaderMap) -> bool {
     let lines = headers.get_all(ACCEPT_ENCODING).into_iter();
     let mut codings = lines
         .filter_map(|line| line.to_str().ok())

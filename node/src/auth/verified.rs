@@ -9,8 +9,8 @@ use quick_cache::sync::Cache;
 
 use super::claims::Holder;
 
-/// Capacity of the cache, in tokens.
-const MOST: usize = 2_048;
+/// Capacity of the cache, in tokens: each pod that watches has its own.
+const MOST: usize = confman_api::limits::WATCHES.value;
 
 /// How long a token is remembered. Whoever succeeds is not held up by others who fail, for a while, and only a full look notes it.
 const LATELY: Duration = Duration::from_mins(5);

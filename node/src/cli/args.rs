@@ -96,9 +96,14 @@ pub struct RunArgs {
     /// Maximum concurrent streams and long polls.
     #[arg(long, env = "CONFMAN_MAX_WATCHES", default_value_t = limits::WATCHES.value, value_parser = count(2))]
     pub max_watches: usize,
-    /// Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`.
-    #[arg(long, env = "CONFMAN_MAX_WATCHES_PER_PRINCIPAL", default_value_t = limits::WATCHES_OF_ONE.value, value_parser = count(1))]
-    pub max_watches_per_principal: usize,
+    /// Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default: three
+    /// quarters of `--max-watches`.
+    #[arg(long, env = "CONFMAN_MAX_WATCHES_PER_PRINCIPAL", value_parser = count(1))]
+    pub max_watches_per_principal: Option<usize>,
+    /// Memory in bytes that request bodies, RocksDB and caches are sized for, between 128 MiB and 4 GiB. Default: the
+    /// container's limit, else 512 MiB.
+    #[arg(long, env = "CONFMAN_MEMORY_LIMIT", value_parser = clap::value_parser!(u64).range(128 << 20..))]
+    pub memory_limit: Option<u64>,
     /// Directory with one file per API key, named after the key and containing `sha256:HEX` of its text.
     #[arg(long, env = "CONFMAN_API_KEYS_DIR")]
     pub api_keys_dir: PathBuf,

@@ -29,6 +29,7 @@ use super::args::DevArgs;
 use crate::auth::api_keys;
 use crate::auth::credential::Credential;
 use crate::auth::service_accounts::KeyDiscovery;
+use crate::budget::MemoryBudget;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::node::{ApiKeySource, Node, NodeOptions};
@@ -125,7 +126,8 @@ pub async fn start(folder: &Path, port: u16, key: &str, webhooks: webhooks::Opti
         backup_interval: Duration::ZERO,
         backup_keep: 1,
         webhooks,
-        store: confman_store::Options::default(),
+        memory: MemoryBudget::default(),
+        store: MemoryBudget::default().store(),
     })
     .await
     .context("the node cannot start")?;

@@ -8,6 +8,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::args::RunArgs;
+use crate::budget::MemoryBudget;
 use crate::egress::EgressProxy;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::net::tls::TlsFolder;
@@ -73,6 +74,8 @@ fn raise_file_limit() {
 fn options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
     let mut webhooks = args.webhooks.options(false);
     webhooks.addresses.own.extend(local_ipv6_networks());
+    let memory = args.memory_limit.map_or_else(MemoryBudget::detect, MemoryBudget::new);
+    tracing::info!(bytes = memory.limit(), "memory budget");
     NodeOptions {
         data_dir: args.data_dir,
         http_address: args.http_address,
@@ -93,7 +96,7 @@ fn options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
         },
         watch_limits: WatchLimits {
             total: args.max_watches,
-            per_principal: args.max_watches_per_principal,
+            per_principal: args.max_watches_per_principal.unwrap_or(args.max_watches * 3 / 4),
         },
         api_keys: ApiKeySource::Folder(args.api_keys_dir),
         service_account_issuer_dir: args.service_account_issuer_dir,
@@ -114,7 +117,8 @@ fn options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
         backup_destination: args.backup.backup_url,
         backup_interval: Duration::from_secs(args.backup.backup_interval_seconds),
         backup_keep: args.backup.backup_keep,
-        store: confman_store::Options::default(),
+        memory,
+        store: memory.store(),
         webhooks,
     }
 }

@@ -3,3 +3,4 @@
 pub mod negotiate;
 pub mod render;
 pub mod reply;
+pub mod view_cache;

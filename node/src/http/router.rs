@@ -8,14 +8,14 @@ use axum::Router;
 use axum::body::{Body, HttpBody as _};
 use axum::extract::State;
 use axum::routing::{MethodFilter, on};
-use confman_api::limits;
+use confman_api::limits::{self, Limit};
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::{Access, Method, Port, ROUTES, Route, RouteId};
 use confman_core::principal::Principal;
-use futures::FutureExt as _;
+use futures::{FutureExt as _, TryFutureExt as _};
 use http::request::Parts;
 use http::{HeaderMap, Request, Response};
-use tokio::time::{Instant, sleep};
+use tokio::time::timeout;
 
 use super::extract::call::{Call, Caller};
 use super::extract::proof;
@@ -34,10 +34,10 @@ use crate::shares::{Quota, Share};
 use crate::telemetry::trace::Trace;
 
 /// A body of at most so many bytes always has room: those of all requests together are few.
-const SMALL_BODY: u64 = 64 << 10;
+const SMALL_BODY: u64 = 4 << 10;
 
-/// How often a large body looks for room.
-const ROOM_POLL: Duration = Duration::from_millis(50);
+/// How long a larger body waits for its share of the memory budget.
+const ROOM_WAIT: Duration = Duration::from_secs(10);
 
 /// Route label of what has no row.
 const NO_ROUTE: &str = "none";
@@ -87,7 +87,7 @@ async fn answer(app: SharedApp, route: &'static Route, observed: Observed, reque
     let mut waited = Duration::ZERO;
     let handled = handle(&app, route, observed.trace().clone(), request, &mut waited);
     let work = AssertUnwindSafe(handled).catch_unwind();
-    let answer = match tokio::time::timeout(limit, work).await {
+    let answer = match timeout(limit, work).await {
         Ok(Ok(answer)) => answer,
         Ok(Err(_)) => {
             tracing::error!(route = route.pattern, "a handler panicked");
@@ -175,7 +175,7 @@ async fn handle(
     }
     let bytes = body.size_hint().exact().unwrap_or(u64::MAX);
     let _room = if bytes > SMALL_BODY && route.access == Access::Known {
-        Some(call.pausing(room_for(app, &call, bytes)).await?)
+        Some(room_for(app, &call, bytes).await?)
     } else {
         None
     };
@@ -191,18 +191,18 @@ async fn handle(
 async fn room_for(app: &App, call: &Call, bytes: u64) -> Result<Share<Principal>, Problem> {
     let bytes = usize::try_from(bytes).map_or(limits::BODY.value, |bytes| bytes.min(limits::BODY.value));
     let caller = &call.actor()?.person.principal;
-    let give_up = Instant::now() + limits::LEADER_WAIT.time();
-    loop {
-        if let Some(room) = app.bodies.take(caller.clone(), bytes) {
-            return Ok(room);
-        }
-        if Instant::now() >= give_up {
-            let detail =
-                "the node works on as many large bodies as it may at once, or as the caller may have; nothing was done";
-            return Err(Problem::new(ProblemType::Overloaded, detail).limit(limits::BODIES.text()));
-        }
-        sleep(ROOM_POLL).await;
+    if let Some(room) = app.bodies.take(caller.clone(), bytes) {
+        return Ok(room);
     }
+    let room = timeout(ROOM_WAIT, app.bodies.take_when_free(caller.clone(), bytes)).map_err(|_| {
+        let detail = "the node's memory budget for request bodies is used up, or your share of it; nothing was written";
+        let limit = Limit {
+            value: app.bodies.total(),
+            ..limits::BODIES
+        };
+        Problem::new(ProblemType::RateLimited, detail).limit(limit.text())
+    });
+    Box::pin(call.waiting(room)).await
 }
 
 /// A place among those who are worked for. Probes and metrics must work when everything else is busy.

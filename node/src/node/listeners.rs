@@ -18,6 +18,7 @@ use crate::raft::server::PeerService;
 use crate::raft::service::bootstrap_server::BootstrapServer;
 use crate::raft::service::peer_server::PeerServer;
 use crate::raft::wire::{CheckHeaders, MAX_FRAME_BYTES, Speaker};
+use crate::shares::Shares;
 
 impl Parts {
     /// Starts every port. Peers are served until Raft has stopped, everybody else until the node begins to stop.
@@ -81,6 +82,7 @@ impl Parts {
             reporter: self.app.reporter.clone(),
             membership: self.app.membership.clone(),
             ballot: self.ballot.clone(),
+            forwarded: Shares::new(self.app.bodies.total()),
             stop: self.background.stop.clone(),
         })
         .max_decoding_message_size(MAX_FRAME_BYTES)

@@ -7,6 +7,7 @@ use std::time::Duration;
 use confman_core::ids::ClusterId;
 
 use crate::auth::service_accounts::KeyDiscovery;
+use crate::budget::MemoryBudget;
 use crate::egress::EgressProxy;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
@@ -86,6 +87,8 @@ pub struct NodeOptions {
     pub backup_keep: usize,
     /// How webhooks are sent.
     pub webhooks: crate::tasks::webhooks::Options,
+    /// Bounds bodies and rendered views; `store` should come from it too.
+    pub memory: MemoryBudget,
     /// Sizes of the store.
     pub store: confman_store::Options,
 }

@@ -13,6 +13,7 @@ use super::authentication::authenticator;
 use super::{Addresses, NodeOptions, StartError, Tasks};
 use crate::auth::api_keys::ApiKeys;
 use crate::http::extract::work::Places;
+use crate::http::response::view_cache::ViewCache;
 use crate::http::{App, SharedApp};
 use crate::raft::Raft;
 use crate::raft::bootstrap::{Bootstrap, BootstrapOptions, BootstrapParts};
@@ -136,7 +137,8 @@ impl Parts {
             metrics,
             public_places: Places::new(),
             internal_places: Places::new(),
-            bodies: Shares::new(limits::BODIES.value),
+            bodies: Shares::new(options.memory.bodies()),
+            views: ViewCache::new(options.memory.views()),
             parses: Arc::new(Semaphore::new(limits::PARSES.value)),
             audit_walks: Arc::new(Semaphore::new(limits::AUDIT_WALKS.value)),
             sample_users: std::sync::OnceLock::new(),

@@ -30,6 +30,8 @@ use super::report::Reporter;
 use super::service::peer_server::Peer;
 use super::wire::{Frame, MembershipRequest, MembershipResponse, SnapshotFilesThere, sender};
 use crate::auth::authenticator::Authenticator;
+use crate::shares::Shares;
+use confman_store::types::NodeId;
 
 /// What the peers' service needs of the node.
 #[derive(Clone)]
@@ -52,6 +54,8 @@ pub struct PeerService {
     pub membership: Membership,
     /// Whether this node votes.
     pub ballot: Ballot,
+    /// Bytes of forwarded writes in flight, by the member that sent them.
+    pub forwarded: Shares<NodeId>,
     /// Set when this node stops, once Raft has.
     pub stop: CancellationToken,
 }
@@ -134,6 +138,7 @@ impl Peer for PeerService {
             proposer: self.proposer.clone(),
             authenticator: Arc::clone(&self.authenticator),
             membership: self.membership.clone(),
+            room: self.forwarded.clone(),
             stop: self.stop.clone(),
         };
         let answers = serve(leader, from, request.into_inner());

@@ -55,7 +55,7 @@ impl Tokens {
         cluster.api(0).with_token(&self.token(claims))
     }
 
-    fn token(&self, mut claims: Value) -> String {
+    pub(crate) fn token(&self, mut claims: Value) -> String {
         let seconds = now().as_millis() / 1000;
         let header = json!({"alg": "EdDSA", "kid": "k"});
         claims["iss"] = json!(ISSUER);

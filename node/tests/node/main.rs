@@ -52,6 +52,7 @@ mod typed_client;
 mod undo;
 mod upgrades;
 mod values;
+mod view_cache;
 mod views;
 mod wait;
 mod waiting;

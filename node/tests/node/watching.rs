@@ -355,13 +355,14 @@ async fn a_reader_that_takes_its_time_misses_nothing_and_delays_nobody() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_principal_has_so_many_watches_and_no_more() {
-    let cluster = cluster(Settings::nodes(1)).await;
+    const OF_ONE: usize = 300;
+    let cluster = cluster(Settings::nodes(1).with_variable("CONFMAN_MAX_WATCHES", "400")).await;
     let url = format!("http://{}/api/v1/watch/apps", cluster.http_address(0));
     // As many connections as it takes: one carries only so many streams.
-    let connections = limits::WATCHES_OF_ONE.value.div_ceil(limits::STREAMS.value);
+    let connections = OF_ONE.div_ceil(limits::STREAMS.value);
     let clients: Vec<_> = (0..connections).map(|_| crate::http::multiplexed()).collect();
     let mut open = Vec::new();
-    for client in clients.iter().cycle().take(limits::WATCHES_OF_ONE.value) {
+    for client in clients.iter().cycle().take(OF_ONE) {
         let answer = client
             .get(&url)
             .header("x-api-key", &cluster.reader_key)
@@ -376,7 +377,7 @@ async fn one_principal_has_so_many_watches_and_no_more() {
     let refused = refused.problem();
     assert_eq!(
         (refused.status, refused.limit),
-        (429, Some(limits::WATCHES_OF_ONE.text()))
+        (429, Some(format!("{OF_ONE} watches")))
     );
     // Others read and write as ever, and so does the same caller.
     let index = write(&cluster, 0, "colour", "blue").await;

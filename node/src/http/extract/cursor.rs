@@ -39,7 +39,7 @@ pub fn foreign() -> Problem {
 }
 
 /// Digest of path and query, without what may differ from page to page.
-fn fingerprint(call: &Call) -> String {
+pub(crate) fn fingerprint(call: &Call) -> String {
     let mut query: Vec<_> = call
         .query()
         .iter()

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use axum::body::Body;
+use bytes::Bytes;
 use confman_api::problem::{PROBLEM_JSON, Problem, ProblemType};
 use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
@@ -37,6 +38,11 @@ pub const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
 /// An answer of one kind of body.
 pub fn with_body(status: StatusCode, content_type: HeaderValue, body: Vec<u8>) -> Response<Body> {
+    with_shared_body(status, content_type, body.into())
+}
+
+/// The same without a copy of its own.
+pub(crate) fn with_shared_body(status: StatusCode, content_type: HeaderValue, body: Bytes) -> Response<Body> {
     let mut response = Response::new(Body::from(body));
     *response.status_mut() = status;
     response.headers_mut().reserve(HEADER_LINES);

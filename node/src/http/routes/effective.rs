@@ -21,7 +21,7 @@ use confman_formats::write::dotenv::{self, Dialect};
 use confman_formats::write::{Layout, properties};
 use confman_schema::Holding;
 use confman_store::{ReadError, Room, SnapshotView};
-use http::header::VARY;
+use http::header::{CONTENT_ENCODING, VARY};
 use http::{HeaderValue, Response, StatusCode};
 
 use super::collisions::oldest_first;
@@ -34,6 +34,7 @@ use crate::http::extract::cursor;
 use crate::http::extract::named::{Named, Target};
 use crate::http::response::negotiate;
 use crate::http::response::reply;
+use crate::http::response::view_cache::{Rendered, ViewKey};
 use crate::raft::read::Seen;
 
 const PREFIX: &str = "/api/v1/effective";
@@ -156,60 +157,91 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
             (limits::VIEW.value, limits::VIEW_BYTES.value)
         }
     };
-    let form = Form::of(call, representation)?;
     let (after, first_page) = place(call)?;
+    let wanted = Wanted {
+        namespace: namespace.clone(),
+        form: Form::of(call, representation)?,
+        after,
+        room: Room { items: limit, bytes },
+    };
+    let state = app.reader.state();
     // Before the values are read: a tag may be older than they are, and then is asked about once more, but never newer.
-    let tag = tag(app, namespace, limit, after.as_ref(), form)?;
+    let key = ViewKey {
+        tag: tag(app, &wanted)?,
+        cursor: (representation == ViewRepresentation::Json)
+            .then(|| (cursor::fingerprint(call), state.cluster_version())),
+        keys: app.judge.secrets().fingerprint(),
+        accepts_gzip: confman_console::accepts_gzip(call.headers()),
+    };
+    let is_known = negotiate::is_known(call.headers(), &key.tag);
     // A later page is only worth keeping if it still fits the first, so its cursor is checked first.
-    if first_page.is_none() && negotiate::is_known(call.headers(), &tag) {
-        return Ok(marked(reply::not_modified(), &tag, seen));
+    if first_page.is_none() && is_known {
+        return Ok(marked(reply::not_modified(), &key, seen));
     }
-    let deprecating = app.deprecating(namespace);
-    let namespace = namespace.clone();
-    let ((versions, next), revision) = app
-        .list(move |view| {
-            let mut page = collect(view, &namespace, after.as_ref(), Room { items: limit, bytes })?;
-            if form.is_partial {
-                oldest_first(
-                    view,
-                    &layers(view, &namespace),
-                    Layout::Dotenv(form.dialect),
-                    &mut page.0,
-                )?;
-            }
-            Ok((page, revision(view, &namespace)?))
-        })
-        .await?;
-    if first_page.is_some_and(|first| first != revision) {
+    let cached = if let Some(cached) = app.views.get(&key) {
+        cached
+    } else {
+        // A publish wakes every watcher at once. Those who wait for the one that renders must not use up the node's places.
+        let rendering = app.views.get_or_render(&key, load(app, call, wanted, key.accepts_gzip));
+        Box::pin(call.pausing(rendering)).await?
+    };
+    let rendered = cached.as_ref().as_ref().map_err(Problem::clone)?;
+    if first_page.is_some_and(|first| first != rendered.revision) {
         let detail = "the view has changed since its first page; start again without a cursor";
         return Err(Problem::new(ProblemType::Conflict, detail).field("cursor"));
     }
-    if first_page.is_some() && negotiate::is_known(call.headers(), &tag) {
-        return Ok(marked(reply::not_modified(), &tag, seen));
+    if is_known {
+        return Ok(marked(reply::not_modified(), &key, seen));
     }
-    let next_cursor = next.map(|key| {
-        cursor::encode(
-            call,
-            &format!("{key}{}", cursor::state_suffix(app.reader.state(), revision)),
-        )
-    });
-    if next_cursor.is_some() && representation != ViewRepresentation::Json {
-        return Err(too_large_to_be_whole());
-    }
-    let has_secrets = versions.iter().any(is_hidden);
-    let secrets = app.judge.secrets().clone();
-    let body = crate::http::off_thread(move || {
-        let opened = versions.into_iter().map(|version| crate::http::open(&secrets, version));
-        let versions = opened.collect::<Result<Vec<_>, _>>()?;
-        render(&versions, &deprecating, limit, next_cursor, form)
-    });
-    let body = body.await??;
     let content_type = HeaderValue::from_static(representation.media_type());
-    let mut response = reply::with_body(StatusCode::OK, content_type, body);
-    if has_secrets {
+    let mut response = reply::with_shared_body(StatusCode::OK, content_type, rendered.body.clone());
+    if rendered.is_gzip {
+        response
+            .headers_mut()
+            .insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    }
+    if rendered.has_secrets {
         reply::mark_secret(&mut response);
     }
-    Ok(marked(response, &tag, seen))
+    Ok(marked(response, &key, seen))
+}
+
+/// A page of a view, or all of it.
+struct Wanted {
+    namespace: NamespacePath,
+    form: Form,
+    after: Option<ConfigKey>,
+    room: Room,
+}
+
+/// Reads and renders what is not cached.
+async fn load(app: &App, call: &Call, wanted: Wanted, compress: bool) -> Result<Rendered, Problem> {
+    let (form, limit) = (wanted.form, wanted.room.items);
+    let deprecating = app.deprecating(&wanted.namespace);
+    let ((versions, next), revision) = app
+        .list(move |view| Ok((collect(view, &wanted)?, revision(view, &wanted.namespace)?)))
+        .await?;
+    let suffix = cursor::state_suffix(app.reader.state(), revision);
+    let next_cursor = next.map(|key| cursor::encode(call, &format!("{key}{suffix}")));
+    if next_cursor.is_some() && form.representation != ViewRepresentation::Json {
+        return Err(too_large_to_be_whole());
+    }
+    let secrets = app.judge.secrets().clone();
+    let rendered = crate::http::off_thread(move || {
+        let has_secrets = versions.iter().any(is_hidden);
+        let opened = versions.into_iter().map(|version| crate::http::open(&secrets, version));
+        let versions = opened.collect::<Result<Vec<_>, _>>()?;
+        let rendered = Rendered {
+            body: render(&versions, &deprecating, limit, next_cursor, form)?
+                .into_boxed_slice()
+                .into(),
+            is_gzip: false,
+            has_secrets,
+            revision,
+        };
+        Ok(if compress { rendered.compressed() } else { rendered })
+    });
+    rendered.await?
 }
 
 /// The key that a page begins after, and the revision of the first page. Cursors from version 0.1 have no revision.
@@ -222,18 +254,13 @@ fn place(call: &Call) -> Result<(Option<ConfigKey>, Option<u64>), Problem> {
 }
 
 /// The entity tag of a page of the view, or of all of it: another one as soon as anything in it may be another.
-fn tag(
-    app: &App,
-    namespace: &NamespacePath,
-    limit: usize,
-    after: Option<&ConfigKey>,
-    form: Form,
-) -> Result<Digest, Problem> {
+fn tag(app: &App, wanted: &Wanted) -> Result<Digest, Problem> {
+    let (namespace, limit) = (&wanted.namespace, wanted.room.items);
     let state = app.reader.state();
     let revision = state.read(|view| revision(view, namespace));
     let revision = revision.map_err(|error| storage_problem(&error))?;
     let cluster = state.cluster().map(|cluster| cluster.cluster_id.to_string());
-    let (form, after) = (form.name(), after.map_or("", ConfigKey::as_str));
+    let (form, after) = (wanted.form.name(), wanted.after.as_ref().map_or("", ConfigKey::as_str));
     let text = format!(
         "{} {revision} {namespace} {form} {limit} {after}",
         cluster.unwrap_or_default()
@@ -241,23 +268,27 @@ fn tag(
     Ok(Digest::of(text.as_bytes()))
 }
 
-fn marked(mut response: Response<Body>, tag: &Digest, seen: Seen) -> Response<Body> {
-    reply::mark_tag(&mut response, negotiate::etag(tag));
-    response.headers_mut().insert(VARY, HeaderValue::from_static("accept"));
+fn marked(mut response: Response<Body>, key: &ViewKey, seen: Seen) -> Response<Body> {
+    // Only one encoding may have the strong tag. `If-None-Match` takes either.
+    let tag = negotiate::etag(&key.tag);
+    reply::mark_tag(&mut response, if key.accepts_gzip { format!("W/{tag}") } else { tag });
+    response
+        .headers_mut()
+        .insert(VARY, HeaderValue::from_static("accept, accept-encoding"));
     reply::mark_seen(&mut response, seen);
     response
 }
 
 /// The versions of a page, and the last key if more are left.
-fn collect(
-    view: &SnapshotView<'_>,
-    namespace: &NamespacePath,
-    after: Option<&ConfigKey>,
-    mut room: Room,
-) -> Result<(Vec<Version>, Option<ConfigKey>), ReadError> {
-    let mut versions = Vec::new();
-    let layers = layers(view, namespace);
-    let next = view.effective_versions(&layers, after, &mut room, |version| versions.push(version))?;
+fn collect(view: &SnapshotView<'_>, wanted: &Wanted) -> Result<(Vec<Version>, Option<ConfigKey>), ReadError> {
+    let (mut versions, mut room) = (Vec::new(), wanted.room);
+    let layers = layers(view, &wanted.namespace);
+    let next = view.effective_versions(&layers, wanted.after.as_ref(), &mut room, |version| {
+        versions.push(version)
+    })?;
+    if wanted.form.is_partial {
+        oldest_first(view, &layers, Layout::Dotenv(wanted.form.dialect), &mut versions)?;
+    }
     Ok((versions, next))
 }
 

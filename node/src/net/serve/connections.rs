@@ -64,6 +64,11 @@ impl Pool {
         self.places.take_within(quota, peer.address, 1)
     }
 
+    /// True once three quarters of the places are taken.
+    fn is_crowded(&self) -> bool {
+        self.places.taken() > self.limits.total - self.limits.total / 4
+    }
+
     /// One change wakes all long polls at once. They get back half of the places at most, so that the rest can reconnect.
     fn take_again(&self, peer: Peer) -> Option<Share<IpAddr>> {
         let has_room = self.places.taken() < self.limits.total.div_ceil(2);
@@ -216,7 +221,10 @@ pub(super) struct UnderWay(Connection);
 impl UnderWay {
     /// Whether its connection closes after it.
     pub(super) fn is_last(&self) -> bool {
-        self.0.evicted().is_cancelled()
+        // Pods that read once and keep their connection must not lock out those that start after them.
+        let connection = &self.0.0;
+        let is_first = || connection.begun.load(Ordering::Relaxed) == 1 && connection.place.lock().share.is_some();
+        self.0.evicted().is_cancelled() || (is_first() && connection.pool.is_crowded())
     }
 }
 

@@ -17,6 +17,7 @@ use crate::auth::authenticator::Authenticator;
 use crate::raft::membership::Membership;
 use crate::raft::propose::Proposer;
 use crate::raft::wire::{ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame};
+use crate::shares::Shares;
 use crate::telemetry::spans::Span;
 use crate::telemetry::trace;
 
@@ -31,6 +32,8 @@ pub(crate) struct Leader {
     pub(crate) proposer: Proposer,
     pub(crate) authenticator: Arc<Authenticator>,
     pub(crate) membership: Membership,
+    /// Bytes of forwarded writes in flight. A follower whose share is used up is not read from until some are answered.
+    pub(crate) room: Shares<NodeId>,
     /// Ends the streams of others, who keep them open for as long as they run.
     pub(crate) stop: CancellationToken,
 }
@@ -55,7 +58,13 @@ pub(crate) fn serve(
             // Who was removed still has its certificate, and may have a stream from before. A node that does not know its members yet
             // does not lead either.
             if leader.membership.knows(from) {
-                tokio::spawn(write(leader.clone(), request, answers.clone()));
+                let bytes: usize = request.items.iter().map(|item| item.proposal.len()).sum();
+                let room = leader.room.take_when_free(from, bytes.min(leader.room.total())).await;
+                let written = write(leader.clone(), request, answers.clone());
+                tokio::spawn(async move {
+                    written.await;
+                    drop(room);
+                });
             } else {
                 let refused = request
                     .items

@@ -1,0 +1,130 @@
+//! One memory budget for request bodies, the Raft pipeline, RocksDB and caches, derived from the container's limit.
+
+use std::path::Path;
+
+use confman_api::limits;
+
+const MIB: usize = 1 << 20;
+
+/// How much memory a node may use, and the share of each large consumer.
+///
+/// The shares add up to much less than the limit: a body is copied several times on its way through the log into the state,
+/// the allocator returns memory late, and connections need the rest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MemoryBudget {
+    limit: usize,
+}
+
+impl Default for MemoryBudget {
+    fn default() -> Self {
+        Self { limit: 512 * MIB }
+    }
+}
+
+impl MemoryBudget {
+    /// A smaller limit does not shrink the shares any further.
+    const MIN: usize = 128 * MIB;
+    /// A larger limit does not make a node faster.
+    const MAX: usize = 4096 * MIB;
+
+    /// For a limit of so many bytes.
+    pub fn new(limit: u64) -> Self {
+        Self {
+            limit: usize::try_from(limit).unwrap_or(usize::MAX).clamp(Self::MIN, Self::MAX),
+        }
+    }
+
+    /// For the memory limit of this process's cgroup; the default without one.
+    pub fn detect() -> Self {
+        let cgroups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+        cgroup_limit(&cgroups, Path::new("/sys/fs/cgroup")).map_or_else(Self::default, Self::new)
+    }
+
+    /// The limit in bytes.
+    pub const fn limit(self) -> usize {
+        self.limit
+    }
+
+    /// Bytes of request bodies in flight, and as many again of writes that followers forward.
+    pub fn bodies(self) -> usize {
+        (self.limit / 32).max(2 * limits::BODY.value)
+    }
+
+    /// Bytes of rendered views.
+    pub const fn views(self) -> usize {
+        self.limit / 8
+    }
+
+    /// The sizes of the store. Write buffers only shrink: larger ones would lengthen the replay after a crash.
+    pub fn store(self) -> confman_store::Options {
+        let default = confman_store::Options::default();
+        confman_store::Options {
+            block_cache_bytes: self.limit / 16,
+            tail_cache_bytes: default.tail_cache_bytes.min(self.limit / 16),
+            state_write_buffer_bytes: default.state_write_buffer_bytes.min(self.limit / 16),
+            log_write_buffer_bytes: default.log_write_buffer_bytes.min(self.limit / 32),
+            ..default
+        }
+    }
+}
+
+/// The lowest limit of the cgroup that `cgroups` (`/proc/self/cgroup`) names and of its ancestors. In a container the mount's
+/// root is the container's own cgroup, whatever path is named.
+fn cgroup_limit(cgroups: &str, mount: &Path) -> Option<u64> {
+    /// Version 1 writes "no limit" as a number just below 2^63.
+    const UNLIMITED: u64 = 1 << 62;
+    let files = cgroups.lines().filter_map(|line| {
+        let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
+        let (root, file) = match controllers {
+            "" => (mount.to_owned(), "memory.max"),
+            _ if controllers.split(',').any(|name| name == "memory") => (mount.join("memory"), "memory.limit_in_bytes"),
+            _ => return None,
+        };
+        let cgroups = Path::new(path.trim_start_matches('/')).ancestors();
+        Some(cgroups.map(move |cgroup| root.join(cgroup).join(file)))
+    });
+    let limits = files
+        .flatten()
+        .filter_map(|file| std::fs::read_to_string(file).ok()?.trim().parse().ok());
+    limits.filter(|limit| *limit < UNLIMITED).min()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn limit(cgroups: &str, files: &[(&str, &str)]) -> Option<u64> {
+        let mount = tempfile::tempdir().expect("a directory");
+        for (name, text) in files {
+            let file = mount.path().join(name);
+            std::fs::create_dir_all(file.parent().expect("a parent")).expect("a directory");
+            std::fs::write(file, text).expect("a file");
+        }
+        cgroup_limit(cgroups, mount.path())
+    }
+
+    #[test]
+    fn the_lowest_limit_of_either_cgroup_version_counts() {
+        assert_eq!(limit("0::/\n", &[("memory.max", "1000\n")]), Some(1000));
+        assert_eq!(limit("0::/\n", &[("memory.max", "max\n")]), None);
+        let nested = [
+            ("pod/node/memory.max", "max\n"),
+            ("pod/memory.max", "7\n"),
+            ("other/memory.max", "1\n"),
+        ];
+        assert_eq!(limit("0::/pod/node\n", &nested), Some(7));
+        let v1 = "5:cpu:/x\n4:memory:/kubepods/pod/node\n0::/\n";
+        assert_eq!(limit(v1, &[("memory/memory.limit_in_bytes", "9\n")]), Some(9));
+        assert_eq!(
+            limit(v1, &[("memory/memory.limit_in_bytes", "9223372036854771712\n")]),
+            None
+        );
+    }
+
+    #[test]
+    fn the_default_matches_the_documented_sizes_and_the_smallest_fits_a_body() {
+        assert_eq!(MemoryBudget::default().bodies(), limits::BODIES.value);
+        assert_eq!(MemoryBudget::default().store(), confman_store::Options::default());
+        assert!(MemoryBudget::new(1).bodies() >= 2 * limits::BODY.value);
+    }
+}

@@ -1,0 +1,147 @@
+//! A cached view equals what single-key reads, which have no such cache, say after any change.
+
+use std::fmt::Write as _;
+use std::io::Read as _;
+
+use proptest::prelude::Rng as _;
+use proptest::test_runner::{RngAlgorithm, TestRng};
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, Settings};
+use crate::http::{Answer, Api};
+use crate::identity::{Tokens, cluster_of};
+use crate::metrics::metric;
+use crate::wait::eventually;
+
+const NAMESPACES: [&str; 4] = ["/a", "/a/b", "/a/b/c", "/other"];
+const VIEW: &str = "/effective/a/b/c";
+const KEYS: [&str; 3] = ["X", "Y", "Z"];
+
+/// Changes one thing at random. It may be refused, by `final`, by deprecation or because the key is missing.
+async fn change(ada: &Api, bob: &Api, random: &mut TestRng) {
+    let mut pick = |among: usize| random.next_u32() as usize % among;
+    let (namespace, key) = (NAMESPACES[pick(4)], KEYS[pick(3)]);
+    let path = format!("/config{namespace}/{key}");
+    let answer = match pick(8) {
+        0..4 => ada.put(&path, pick(1000)).await,
+        4 => ada.delete(&path).await,
+        5 => ada.patch(&format!("{path}:meta"), json!({"final": pick(2) == 0})).await,
+        _ => {
+            let schema = json!({"properties": {"Z": {"x-confman-deprecated": format!("advice {}", pick(9))}}});
+            let viewers = &["key:stranger"][..pick(4).min(1)];
+            let governance =
+                json!({"inherit": pick(4) > 0, "schema": {"inline": schema.to_string()}, "roles": {"viewer": viewers}});
+            ada.put(&format!("/namespaces{namespace}"), json!({"governance": governance}))
+                .await
+        }
+    };
+    assert!([200, 202, 404, 409, 422].contains(&answer.status), "{}", answer.text);
+    if answer.status == 202 {
+        let request = format!(
+            "/publish-requests/{}",
+            answer.json()["requestId"].as_str().expect("an ID")
+        );
+        let digest = bob.get(&format!("{request}?consistency=linearizable")).await.json()["digest"].clone();
+        bob.post(&format!("{request}/approve"), json!({"digest": digest}))
+            .await
+            .assert_status(200);
+    }
+}
+
+/// Reads each form twice, so that the second comes from the cache, and the next check finds it there.
+async fn check(ada: &Api, stranger: &Api) {
+    let (mut items, mut properties) = (Vec::new(), String::new());
+    for key in KEYS {
+        let found = ada.get(&format!("{VIEW}/{key}?consistency=linearizable")).await;
+        if found.status == 200 {
+            writeln!(properties, "{key}={}", found.json()["value"]).expect("a String grows");
+            items.push(found.json());
+        }
+    }
+    for _ in 0..2 {
+        assert_eq!(ada.get(VIEW).await.json()["items"], Value::from(items.clone()));
+        assert_eq!(
+            ada.get(VIEW).header("accept", "text/x-java-properties").await.text,
+            properties
+        );
+    }
+    let may_read = stranger.get("/namespaces/a/b/c").await.status;
+    assert_eq!(stranger.get(VIEW).await.status, may_read);
+}
+
+async fn start(tokens: &Tokens, settings: Settings) -> Cluster {
+    let cluster = cluster_of(tokens, settings.direct_writes()).await;
+    for namespace in NAMESPACES {
+        let created = tokens
+            .api(&cluster, "ada")
+            .put(&format!("/namespaces{namespace}"), json!({"governance": {}}));
+        created.await.assert_status(200);
+    }
+    cluster
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cached_equals_uncached_after_any_change_and_after_a_snapshot() {
+    let tokens = Tokens::new();
+    let mut cluster = start(&tokens, Settings::nodes(3).early_snapshots()).await;
+    let (leader, follower) = (cluster.leader().await, cluster.follower().await);
+    let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_of(&cluster, leader, name));
+    let (reader, stranger) = (
+        tokens.api_of(&cluster, follower, "ada"),
+        cluster.api(follower).with_key(&cluster.stranger_key),
+    );
+    let mut random = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
+    for _ in 0..60 {
+        change(&ada, &bob, &mut random).await;
+        check(&reader, &stranger).await;
+    }
+
+    // Stopped rather than killed, so that it keeps its cache.
+    cluster.process(follower).signal("-STOP");
+    for namespace in NAMESPACES {
+        ada.put(&format!("/config{namespace}/X"), 1234).await;
+    }
+    let (missed, mut number) = (ada.put("/config/other/marker", 1).await.index(), 0);
+    eventually("the log is purged", async || {
+        number += 1;
+        ada.put("/config/other/filler", format!("{number:4000}")).await;
+        let purged = metric(&cluster, leader, "confman_raft_purged_index").await?;
+        (purged > missed).then_some(()).ok_or(format!("{purged} of {missed}"))
+    })
+    .await;
+    cluster.process(follower).signal("-CONT");
+    reader
+        .get(&format!("{VIEW}?consistency=linearizable"))
+        .until(200, "1234")
+        .await;
+    check(&reader, &stranger).await;
+    cluster.wait_logged(follower, "receiving a snapshot").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_view_is_compressed_on_request_and_keeps_its_tag_through_unrelated_writes() {
+    let tokens = Tokens::new();
+    let cluster = start(&tokens, Settings::nodes(1)).await;
+    let ada = tokens.api(&cluster, "ada");
+    ada.put("/config/a/X", "x".repeat(5000)).await.assert_status(200);
+    let plain: Answer = ada.get(VIEW).await;
+    let url = format!("http://{}/api/v1{VIEW}", cluster.http_address(0));
+    let request = crate::http::endless()
+        .get(url)
+        .bearer_auth(tokens.token(json!({"sub": "ada"})));
+    let answer = request
+        .header("accept-encoding", "br, gzip")
+        .send()
+        .await
+        .expect("an answer");
+    assert_eq!(answer.headers()["content-encoding"], "gzip");
+    let tag = answer.headers()["etag"].to_str().expect("ASCII").to_owned();
+    let (bytes, mut text) = (answer.bytes().await.expect("a body"), String::new());
+    flate2::read::GzDecoder::new(&bytes[..])
+        .read_to_string(&mut text)
+        .expect("gzip");
+    assert_eq!(text, plain.text);
+
+    ada.put("/config/other/X", 1).await.assert_status(200);
+    ada.get(VIEW).header("if-none-match", tag).await.assert_status(304);
+}
