@@ -209,6 +209,11 @@ bench: prepare ## Measure Confman beside etcd, and what growth costs, into docs/
 	@$(LOAD) compare --report docs/reference/benchmarks
 	@$(LOAD) growth --report docs/reference/benchmarks
 	@$(LOAD) change-sets
+	@$(LOAD) views
+	@ulimit -n hard; $(LOAD) pods
+	@$(LOAD) memory
+	@$(LOAD) memory --nodes 3
+	@if [[ $$EUID -eq 0 ]]; then $(LOAD) memory --cgroup-mib 512; else echo "skipped, needs root: load memory --cgroup-mib 512"; fi
 
 .PHONY: bench-node
 bench-node: prepare ## Measure a node beside the goals of docs/reference/benchmarks.md (release build)

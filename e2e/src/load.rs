@@ -1,6 +1,7 @@
 //! The load tool: the same closed loop against Confman, etcd and a bare HTTP server, bounded in time and count; and what
 //! a node makes of many keys and of many watches.
 
+mod application;
 pub mod bare;
 pub mod change_sets;
 mod clients;
@@ -12,10 +13,13 @@ pub mod growth;
 pub mod http;
 pub mod http2;
 pub mod large_state;
+pub mod memory;
 pub mod pages;
 pub mod plot;
+pub mod pods;
 pub mod publish;
 pub mod report;
+pub mod views;
 pub mod watches;
 
 use anyhow::Context as _;

@@ -7,7 +7,7 @@ use clap::{Parser, Subcommand};
 use confman_e2e::harness::nodes;
 use confman_e2e::load::compare::{Findings, Load, STALE_READS, System, TASKS, Target};
 use confman_e2e::load::growth::{self, Growth};
-use confman_e2e::load::{bare, change_sets, pages, report, scratch_folder, watches};
+use confman_e2e::load::{bare, change_sets, memory, pages, pods, report, scratch_folder, views, watches};
 
 /// Measures on the loopback address only, unless `confman --url` names another.
 #[derive(Debug, Parser)]
@@ -64,6 +64,23 @@ enum Command {
         #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
         nodes: u8,
     },
+    /// Effective views of one node, beside one key, the bare server and etcd's range read.
+    Views,
+    /// Pods that all start at once, and that all wait for a change. Needs as many open files.
+    Pods {
+        /// Pods.
+        #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u16).range(1..=12_000))]
+        count: u16,
+    },
+    /// Peak memory under 64 writers of 1 MiB.
+    Memory {
+        /// Nodes of the cluster.
+        #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
+        nodes: u8,
+        /// Runs a single node in a cgroup with this limit in MiB; needs root.
+        #[arg(long, conflicts_with = "nodes", value_parser = clap::value_parser!(u64).range(128..=65_536))]
+        cgroup_mib: Option<u64>,
+    },
     /// Serves the bare answer; started by the others.
     #[command(hide = true)]
     Bare {
@@ -117,6 +134,20 @@ async fn main() -> anyhow::Result<()> {
             let measured = change_sets::measure(folder.path(), usize::from(nodes)).await?;
             print(&measured.to_string());
             return Ok(());
+        }
+        Command::Views => return views::measure(folder.path()).await.map(|table| print(&table)),
+        Command::Pods { count } => {
+            let (count, folder) = (usize::from(count), folder.path());
+            print(&pods::follow(&folder.join("follow"), count).await?);
+            for nodes in [1, 3] {
+                print(&pods::start(&folder.join(nodes.to_string()), nodes, count).await?);
+            }
+            return Ok(());
+        }
+        Command::Memory { nodes, cgroup_mib } => {
+            return memory::measure(folder.path(), usize::from(nodes), cgroup_mib)
+                .await
+                .map(|row| print(&row));
         }
         Command::Pages { keys, limit } => {
             let options = nodes::Options::new(folder.path(), 1)?;

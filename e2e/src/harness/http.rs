@@ -1,11 +1,12 @@
 //! The least HTTP/1.1 client that keeps a connection alive: the driver must not use the time that the server needs.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 
 /// Connects to `host:port`; what is sent leaves at once.
 pub async fn connect(address: &str) -> anyhow::Result<TcpStream> {
@@ -27,11 +28,26 @@ pub struct Connection {
 impl Connection {
     /// Connects to `host:port`.
     pub async fn open(address: &str) -> anyhow::Result<Self> {
-        Ok(Self {
-            stream: BufReader::new(connect(address).await?),
+        connect(address).await.map(Self::over)
+    }
+
+    /// The same from the address `source`, as a pod has its own.
+    pub async fn open_from(source: IpAddr, address: &str) -> anyhow::Result<Self> {
+        let socket = TcpSocket::new_v4().context("open a socket")?;
+        socket
+            .bind((source, 0).into())
+            .with_context(|| format!("bind {source}"))?;
+        socket.set_nodelay(true).context("switch Nagle's algorithm off")?;
+        let stream = socket.connect(address.parse()?).await;
+        Ok(Self::over(stream.with_context(|| format!("connect to {address}"))?))
+    }
+
+    fn over(stream: TcpStream) -> Self {
+        Self {
+            stream: BufReader::new(stream),
             head: String::new(),
             body: Vec::new(),
-        })
+        }
     }
 
     /// Sends a whole request; the answer's status and body.

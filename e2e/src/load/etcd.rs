@@ -96,6 +96,7 @@ impl LocalEtcd {
         EtcdClient {
             grpc: Grpc::new(self.channels[index % self.channels.len()].clone()),
             work,
+            reads_all: false,
         }
     }
 
@@ -116,6 +117,18 @@ pub fn default_program() -> PathBuf {
 pub struct EtcdClient {
     grpc: Grpc<Channel>,
     work: Work,
+    reads_all: bool,
+}
+
+impl EtcdClient {
+    /// Reads all keys with each call, as one range.
+    #[must_use]
+    pub fn reading_all(self) -> Self {
+        Self {
+            reads_all: true,
+            ..self
+        }
+    }
 }
 
 impl Client for EtcdClient {
@@ -132,13 +145,26 @@ impl Client for EtcdClient {
             return Ok(());
         }
         let serializable = self.work.operation == Operation::GetStale;
+        let (key, range_end, count) = if self.reads_all {
+            (Bytes::from_static(b"key-"), Bytes::from_static(b"key."), self.work.keys)
+        } else {
+            (key, Bytes::new(), 1)
+        };
         let codec = ProstCodec::<RangeRequest, RangeResponse>::default();
         let path = PathAndQuery::from_static("/etcdserverpb.KV/Range");
         let answer = self
             .grpc
-            .unary(tonic::Request::new(RangeRequest { key, serializable }), path, codec)
+            .unary(
+                tonic::Request::new(RangeRequest {
+                    key,
+                    range_end,
+                    serializable,
+                }),
+                path,
+                codec,
+            )
             .await?;
-        anyhow::ensure!(answer.get_ref().count == 1, "etcd does not have the key");
+        anyhow::ensure!(u64::try_from(answer.get_ref().count) == Ok(count), "etcd lacks a key");
         Ok(())
     }
 }
@@ -161,6 +187,8 @@ struct PutResponse {}
 struct RangeRequest {
     #[prost(bytes = "bytes", tag = "1")]
     key: Bytes,
+    #[prost(bytes = "bytes", tag = "2")]
+    range_end: Bytes,
     #[prost(bool, tag = "7")]
     serializable: bool,
 }

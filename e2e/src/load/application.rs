@@ -1,0 +1,138 @@
+//! An application as its pods read it: values over three levels, and a `ServiceAccount` with a token for each pod.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, anyhow};
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use ring::rand::SystemRandom;
+use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair, RsaPublicKeyComponents};
+use serde_json::json;
+
+use super::Work;
+use super::drive::{Client, Plan, drive};
+use super::http::{Calls, ConfmanClient, Operation, check};
+use crate::harness::http::{Connection, post};
+use crate::harness::nodes::LocalNodes;
+
+const ISSUER: &str = "https://kubernetes.default.svc";
+/// Size of each value.
+pub(super) const VALUE_BYTES: usize = 40;
+pub(super) const DOTENV: &str = "accept: text/x-dotenv";
+
+/// Signs tokens with RS256, as an API server does.
+pub(super) struct ServiceAccount(RsaKeyPair);
+
+impl ServiceAccount {
+    /// Makes `nodes` trust its tokens.
+    pub(super) async fn trusted_by(nodes: &LocalNodes) -> anyhow::Result<Self> {
+        let text: String = include_str!("../../../node/oidc-testing/rsa-key.base64")
+            .split_whitespace()
+            .collect();
+        let key =
+            RsaKeyPair::from_der(&STANDARD.decode(text)?).map_err(|error| anyhow!("read the test key: {error}"))?;
+        let public = RsaPublicKeyComponents::<Vec<u8>>::from(key.public());
+        let (n, e) = (URL_SAFE_NO_PAD.encode(public.n), URL_SAFE_NO_PAD.encode(public.e));
+        let jwks = json!({"keys": [{"kty": "RSA", "kid": "k", "use": "sig", "alg": "RS256", "n": n, "e": e}]});
+        nodes.trust_service_accounts(ISSUER, &jwks.to_string())?;
+        let account = Self(key);
+        let (request, give_up) = (
+            get("/api/v1/whoami", &account.token(0)?, "accept: */*"),
+            Instant::now() + Duration::from_mins(1),
+        );
+        for address in &nodes.http {
+            let mut connection = Connection::open(address).await?;
+            while connection.send(request.as_bytes()).await?.0 != 200 {
+                anyhow::ensure!(Instant::now() < give_up, "{address} accepts no ServiceAccount token");
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+        }
+        Ok(account)
+    }
+
+    /// The token of pod number `pod`.
+    pub(super) fn token(&self, pod: usize) -> anyhow::Result<String> {
+        let now = jiff::Timestamp::now().as_second();
+        let claims = json!({
+            "iss": ISSUER, "aud": ["confman"], "sub": "system:serviceaccount:shop:web", "iat": now, "nbf": now, "exp": now + 3600,
+            "kubernetes.io": {"namespace": "shop", "pod": {"name": format!("web-{pod}"), "uid": uuid::Uuid::new_v4().to_string()}},
+        });
+        let [header, claims] =
+            [json!({"alg": "RS256", "kid": "k"}), claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
+        let (message, mut signature) = (format!("{header}.{claims}"), vec![0; self.0.public().modulus_len()]);
+        let signed = self.0.sign(
+            &RSA_PKCS1_SHA256,
+            &SystemRandom::new(),
+            message.as_bytes(),
+            &mut signature,
+        );
+        signed.map_err(|_| anyhow!("sign a token"))?;
+        Ok(format!("{message}.{}", URL_SAFE_NO_PAD.encode(signature)))
+    }
+}
+
+/// A GET with a token and further `headers`.
+pub(super) fn get(path: &str, token: &str, headers: &str) -> String {
+    format!("GET {path} HTTP/1.1\r\nhost: confman\r\nauthorization: Bearer {token}\r\n{headers}\r\n\r\n")
+}
+
+/// Creates `paths`, which the `ServiceAccount` may read.
+pub(super) async fn create(nodes: &LocalNodes, paths: &[String]) -> anyhow::Result<()> {
+    let mut connection = Connection::open(&nodes.http[0]).await?;
+    for path in paths {
+        let settings = json!({"governance": {"roles": {"viewer": ["serviceaccount:shop/web"]}}});
+        let body = json!({"path": path, "settings": settings});
+        let request = post("/api/v1/namespaces", &format!("x-api-key: {}", nodes.api_key), &body);
+        let (status, answer) = connection.send(request.as_bytes()).await?;
+        check(status, answer).with_context(|| format!("create {path}"))?;
+    }
+    Ok(())
+}
+
+/// Writes to the keys of `namespace`.
+pub(super) async fn writer(nodes: &LocalNodes, namespace: &str, keys: u64) -> anyhow::Result<ConfmanClient> {
+    let work = Work {
+        operation: Operation::Put,
+        keys,
+        value_bytes: VALUE_BYTES,
+    };
+    ConfmanClient::open(&nodes.http[0], Calls::new(&nodes.api_key, namespace, work)).await
+}
+
+/// Spreads `keys` values evenly over `root`, `root/team` and `root/team/app`, and returns the last path.
+pub(super) async fn fill(nodes: &LocalNodes, root: &str, keys: u64) -> anyhow::Result<String> {
+    let levels = ["", "/team", "/team/app"].map(|level| format!("{root}{level}"));
+    create(nodes, &levels).await?;
+    for (level, namespace) in (0..).zip(&levels) {
+        let mut writers = Vec::new();
+        for _ in 0..16 {
+            writers.push(writer(nodes, namespace, keys).await?);
+        }
+        let written = drive(
+            Plan::counted(16, keys / 3, Duration::from_mins(2)),
+            writers,
+            level * keys / 3,
+        )
+        .await?;
+        anyhow::ensure!(
+            written.operations == keys / 3,
+            "fill {namespace}: {:?}",
+            written.first_failure
+        );
+    }
+    Ok(format!("{root}/team/app"))
+}
+
+/// Sends prepared requests in turns.
+pub(super) struct Reader {
+    pub(super) connection: Connection,
+    pub(super) requests: std::sync::Arc<[String]>,
+}
+
+impl Client for Reader {
+    async fn call(&mut self, sequence: u64) -> anyhow::Result<()> {
+        let request = &self.requests[usize::try_from(sequence)? % self.requests.len()];
+        let (status, body) = self.connection.send(request.as_bytes()).await?;
+        check(status, body)
+    }
+}

@@ -1,0 +1,122 @@
+//! Peak memory under writers of the largest values, while a client goes on reading.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+
+use super::drive::{Plan, drive};
+use super::http::{Calls, ConfmanClient, Operation};
+use super::{Work, application};
+use crate::harness::nodes::{LocalNodes, Options};
+
+const WRITERS: usize = 64;
+const PLAN: Plan = Plan {
+    clients: WRITERS,
+    warm_up: Duration::ZERO,
+    duration: Duration::from_secs(15),
+    most_operations: 20_000,
+    rate: None,
+};
+
+/// A memory cgroup for one process; removed when dropped. Making one needs root.
+struct Cgroup(PathBuf);
+
+impl Cgroup {
+    fn new(mib: u64) -> anyhow::Result<Self> {
+        let own = std::fs::read_to_string("/proc/self/cgroup").context("read this process's cgroups")?;
+        let v1 = own
+            .lines()
+            .find_map(|line| line.split_once(":memory:"))
+            .map(|(_, path)| format!("/sys/fs/cgroup/memory{path}"));
+        let file = if v1.is_some() {
+            "memory.limit_in_bytes"
+        } else {
+            "memory.max"
+        };
+        let parent = v1.unwrap_or_else(|| "/sys/fs/cgroup".to_owned());
+        let path = Path::new(&parent).join(format!("confman-load-{}", std::process::id()));
+        std::fs::create_dir(&path).with_context(|| format!("create {} (needs root)", path.display()))?;
+        let cgroup = Self(path);
+        std::fs::write(cgroup.0.join(file), (mib << 20).to_string()).context("set the memory limit")?;
+        Ok(cgroup)
+    }
+
+    /// Writes a script to `folder` that runs `program` in it.
+    fn wrap(&self, program: &Path, folder: &Path) -> anyhow::Result<PathBuf> {
+        std::fs::create_dir_all(folder)?;
+        // Through links, so that no path needs quoting.
+        std::os::unix::fs::symlink(program, folder.join("program"))?;
+        std::os::unix::fs::symlink(&self.0, folder.join("cgroup"))?;
+        let script = folder.join("limited");
+        std::fs::write(
+            &script,
+            "#!/bin/sh -e\necho $$ >\"${0%/*}/cgroup/cgroup.procs\"\nexec \"${0%/*}/program\" \"$@\"\n",
+        )?;
+        std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755))?;
+        Ok(script)
+    }
+}
+
+impl Drop for Cgroup {
+    fn drop(&mut self) {
+        // An empty cgroup that stays does no harm.
+        let _ = std::fs::remove_dir(&self.0);
+    }
+}
+
+/// 64 clients write 1 MiB values for 15 s, spread over `nodes` nodes; a single node may run under a cgroup limit.
+pub async fn measure(folder: &Path, nodes: usize, limit_mib: Option<u64>) -> anyhow::Result<String> {
+    let mut options = Options::new(folder, nodes)?;
+    let cgroup = limit_mib.map(Cgroup::new).transpose()?;
+    if let Some(cgroup) = &cgroup {
+        options.program = cgroup.wrap(&options.program, folder)?;
+    }
+    let mut cluster = LocalNodes::start(&options).await?;
+    application::fill(&cluster, "/shop", 3).await?;
+    let calls = |namespace, operation, keys| {
+        Calls::new(
+            &cluster.api_key,
+            namespace,
+            Work {
+                operation,
+                keys,
+                value_bytes: 1 << 20,
+            },
+        )
+    };
+    let mut writers = Vec::new();
+    for address in cluster.http.iter().cycle().take(WRITERS) {
+        writers.push(ConfmanClient::open(address, calls("/", Operation::Put, 1_000)).await?);
+    }
+    let reader = ConfmanClient::open(&cluster.http[0], calls("/shop", Operation::GetStale, 1)).await?;
+    let reading = Plan {
+        clients: 1,
+        rate: Some(100),
+        ..PLAN
+    };
+    let (written, read) = tokio::join!(drive(PLAN, writers, 0), drive(reading, vec![reader], 0));
+    cluster.expect_running()?;
+    let (written, read) = (written?, read?);
+    let peak = cluster
+        .processes()
+        .iter()
+        .map(|node| node.memory().peak_kib)
+        .max()
+        .unwrap_or(0)
+        >> 10;
+    let limit = limit_mib.map(|mib| format!(", {mib} MiB cgroup")).unwrap_or_default();
+    let first = written
+        .first_failure
+        .as_ref()
+        .map(|why| format!(" (first: {why})"))
+        .unwrap_or_default();
+    Ok(format!(
+        "| {WRITERS} writers of 1 MiB, cluster of {nodes}{limit} | {:.0} writes/s, {} refused{first}; reads: p99 {} ms, {} failed | {peak} MiB |\n",
+        written.per_second(),
+        written.failures,
+        read.latency_us.value_at_quantile(0.99) / 1000,
+        read.failures,
+    ))
+}

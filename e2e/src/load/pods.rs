@@ -1,0 +1,115 @@
+//! Many pods of one `ServiceAccount`, each with its own address and token: all start at once, and all wait for a change.
+
+use std::net::Ipv4Addr;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use super::application::{self, DOTENV, ServiceAccount, VALUE_BYTES, get};
+use super::drive::Client as _;
+use super::http::check;
+use crate::harness::http::{self, Connection};
+use crate::harness::nodes::{LocalNodes, Options};
+
+const KEYS: u64 = 300;
+const PATIENCE: Duration = Duration::from_mins(1);
+
+/// A cluster with the application, the path of its view, and a token for each pod.
+async fn prepare(folder: &Path, nodes: usize, pods: usize) -> anyhow::Result<(LocalNodes, String, Vec<String>)> {
+    let nodes = LocalNodes::start(&Options::new(folder, nodes)?).await?;
+    let account = ServiceAccount::trusted_by(&nodes).await?;
+    let app = application::fill(&nodes, "/shop", KEYS).await?;
+    let tokens = (0..pods).map(|pod| account.token(pod)).collect::<anyhow::Result<_>>()?;
+    Ok((nodes, format!("/api/v1/effective{app}"), tokens))
+}
+
+/// Connects from the loopback address of pod number `pod`.
+async fn connect(pod: usize, address: &str) -> anyhow::Result<Connection> {
+    let source = Ipv4Addr::from(u32::from(Ipv4Addr::new(127, 1, 0, 1)) + u32::try_from(pod)?);
+    Connection::open_from(source.into(), address).await
+}
+
+/// Waits for every pod, and says how long after `began` the last was served and how many failed.
+async fn outcome(pods: JoinSet<anyhow::Result<(Instant, Connection)>>, began: Instant) -> anyhow::Result<String> {
+    let ended = timeout(PATIENCE, pods.join_all())
+        .await
+        .context("some pods got no answer")?;
+    let last = ended.iter().flatten().map(|(at, _)| *at).max().unwrap_or(began);
+    let errors: Vec<_> = ended.iter().filter_map(|pod| pod.as_ref().err()).collect();
+    let first = errors
+        .first()
+        .map(|error| format!(" (first: {error:#})"))
+        .unwrap_or_default();
+    Ok(format!(
+        "{:.2} s, {} errors{first}",
+        last.duration_since(began).as_secs_f64(),
+        errors.len()
+    ))
+}
+
+fn peak_mib(nodes: &LocalNodes) -> u64 {
+    nodes
+        .processes()
+        .iter()
+        .map(|node| node.memory().peak_kib)
+        .max()
+        .unwrap_or(0)
+        >> 10
+}
+
+/// `count` pods read their view from `nodes` nodes at once, without retrying, and keep their connections.
+pub async fn start(folder: &Path, nodes: usize, count: usize) -> anyhow::Result<String> {
+    let (cluster, view, tokens) = prepare(folder, nodes, count).await?;
+    let term = async || {
+        let status = http::get(&cluster.http[0], &cluster.api_key, "/api/v1/admin/status").await?;
+        status["term"].as_u64().context("the status has no term")
+    };
+    let (before, began, mut pods) = (term().await?, Instant::now(), JoinSet::new());
+    for (pod, token) in tokens.iter().enumerate() {
+        let (address, request) = (cluster.http[pod % nodes].clone(), get(&view, token, DOTENV));
+        pods.spawn(async move {
+            let mut connection = connect(pod, &address).await?;
+            let (status, body) = connection.send(request.as_bytes()).await?;
+            check(status, body)?;
+            Ok((Instant::now(), connection))
+        });
+    }
+    let outcome = outcome(pods, began).await?;
+    let (elections, peak) = (term().await? - before, peak_mib(&cluster));
+    Ok(format!(
+        "| {count} pods start at once, cluster of {nodes} | {outcome}, {elections} elections | {peak} MiB |\n"
+    ))
+}
+
+/// `count` pods long-poll their view on one node, and a value changes.
+pub async fn follow(folder: &Path, count: usize) -> anyhow::Result<String> {
+    const SEQUENCE: u64 = 987_654_321;
+    let (cluster, view, tokens) = prepare(folder, 1, count).await?;
+    let mut pods = JoinSet::new();
+    for (pod, token) in tokens.iter().enumerate() {
+        let mut connection = connect(pod, &cluster.http[0]).await?;
+        let (status, body) = connection.send(get(&view, token, DOTENV).as_bytes()).await?;
+        check(status, body)?;
+        let index = connection.header("confman-index").context("the view has no index")?;
+        let poll = get(&format!("{view}?wait=60s&index={index}"), token, DOTENV);
+        pods.spawn(async move {
+            let (status, body) = connection.send(poll.as_bytes()).await?;
+            check(status, body)?;
+            let has_it = String::from_utf8_lossy(body).contains(&super::value(SEQUENCE, VALUE_BYTES));
+            anyhow::ensure!(has_it, "the view lacks the new value");
+            Ok((Instant::now(), connection))
+        });
+    }
+    // A poll that is still on its way is answered at once, which only counts against the node.
+    let mut writer = application::writer(&cluster, "/shop/team/app", KEYS).await?;
+    let began = Instant::now();
+    writer.call(SEQUENCE).await?;
+    let outcome = outcome(pods, began).await?;
+    Ok(format!(
+        "| {count} long polls on one node get the new view | {outcome} | {} MiB |\n",
+        peak_mib(&cluster)
+    ))
+}
