@@ -1,4 +1,4 @@
-//! One memory budget for request bodies, the Raft pipeline, RocksDB and caches, derived from the container's limit.
+//! One memory budget for request bodies, the Raft pipeline, storage and caches, derived from the container's limit.
 
 use std::path::Path;
 

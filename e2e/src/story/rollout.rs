@@ -69,7 +69,7 @@ pub(super) fn ask(stage: &Stage<'_>, name: &str, manifest: &str) -> anyhow::Resu
         let is_current = set["status"]["observedGeneration"] == set["metadata"]["generation"];
         Ok(match text_at(set, "/status/requestState") {
             "PendingReview" if is_current => Look::Found(text_at(set, "/status/request").to_owned()),
-            state => Look::NotYet(format!("its request is {state:?}")),
+            other => Look::NotYet(format!("its request is {other:?}")),
         })
     })
 }

@@ -64,8 +64,8 @@ impl Parts {
         );
         tracker.spawn(upgrade::run(upgraded, options.rollback_window, leading.clone(), stop()));
         tracker.spawn(self.app.backups.clone().run(leading.clone(), stop()));
-        let state = self.volume.reader.clone();
-        tracker.spawn(schedule::run(state, self.proposer.clone(), leading.clone(), stop()));
+        let reader = self.volume.reader.clone();
+        tracker.spawn(schedule::run(reader, self.proposer.clone(), leading.clone(), stop()));
         let rotation = self.app.rotation.clone();
         tracker.spawn(rotation.run(self.proposer.clone(), leading, stop()));
         tracker.spawn(self.app.metrics.clone().watch_leader(self.raft.clone(), stop()));

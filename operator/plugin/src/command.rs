@@ -129,7 +129,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Undo(args) => undo::run(&connection()?, &args.consent).await,
         Command::History(args) => history::run(&connection()?, &args).await,
         Command::Rollback(args) => rollback::run(&connection()?, &args).await,
-        Command::Revert(args) => restore::revert(&connection()?, &args).await,
+        Command::Revert(args) => Box::pin(restore::revert(&connection()?, &args)).await,
         Command::Restore(args) => restore::restore(&connection()?, &args).await,
         Command::Audit(args) => audit::run(&connection()?, &args).await,
         Command::Explain(args) => explain::run(&connection()?, &args).await,

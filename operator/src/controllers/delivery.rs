@@ -296,7 +296,7 @@ fn report(rollouts: &[RolloutStatus], revision: Option<i64>) -> Report {
 fn delivery(rollout: &RolloutStatus, stage: &StageStatus, workload: &WorkloadStatus, revision: i64) -> Delivery {
     let is_resting = stage.restart.is_none();
     let is_its_turn = revision <= stage.revision && (stage.digest == rollout.digest || workload.state == State::Failed);
-    let (state, updated, message) = if revision <= stage.delivered_revision && !is_resting {
+    let (progress, updated, message) = if revision <= stage.delivered_revision && !is_resting {
         (State::Delivered, workload.desired, None)
     } else if revision <= stage.delivered_revision || is_its_turn {
         (workload.state, workload.updated, workload.message.clone())
@@ -307,7 +307,7 @@ fn delivery(rollout: &RolloutStatus, stage: &StageStatus, workload: &WorkloadSta
         stage: stage.name.clone(),
         kind: workload.kind,
         name: workload.name.clone(),
-        state,
+        state: progress,
         updated,
         desired: workload.desired,
         message,

@@ -22,7 +22,7 @@ fn workloads(client: &Client, namespace: &str, kind: &str) -> Api<DynamicObject>
     Api::namespaced_with(client.clone(), namespace, &resource)
 }
 
-/// Applies a workload that uses the `ConfigMap` of its name, as a GitOps tool does. Gives its generation.
+/// Applies a workload that uses the `ConfigMap` of its name, as Argo CD or Flux does. Gives its generation.
 async fn sync(client: &Client, (namespace, kind, name): (&str, &str, &str), annotations: Value) -> Option<i64> {
     let labels = json!({"app": name});
     let object = json!({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name, "annotations": annotations},
@@ -37,9 +37,9 @@ fn restart(value: &str) -> Value {
 }
 
 #[track_caller]
-fn assert_denied<T: std::fmt::Debug>(answer: kube::Result<T>, why: &str) {
+fn assert_denied<T: std::fmt::Debug>(answer: &kube::Result<T>, why: &str) {
     assert!(
-        matches!(&answer, Err(kube::Error::Api(status)) if status.message.contains(why)),
+        matches!(answer, Err(kube::Error::Api(status)) if status.message.contains(why)),
         "{answer:?}"
     );
 }
@@ -127,7 +127,7 @@ async fn the_operator_restarts_only_what_has_opted_in_and_changes_nothing_else()
             json!({"metadata": {"finalizers": ["example.com/keep"]}}),
             json!({"metadata": {"annotations": {ROLLOUT_OPT_IN: null}}}),
         ] {
-            assert_denied(api.merge("in", &other).await, "changes nothing but");
+            assert_denied(&api.merge("in", &other).await, "changes nothing but");
         }
     }
     deletes_only_stuck_pods(client, &operator, &team).await;
@@ -168,7 +168,7 @@ async fn deletes_only_stuck_pods(admin: &Client, operator: &Client, namespace: &
         if name == "stuck" {
             deleted.expect("it may be deleted");
         } else {
-            assert_denied(deleted, "deletes only unready StatefulSet pods");
+            assert_denied(&deleted, "deletes only unready StatefulSet pods");
         }
     }
 }

@@ -284,7 +284,7 @@ fn collect(view: &SnapshotView<'_>, wanted: &Wanted) -> Result<(Vec<Version>, Op
     let (mut versions, mut room) = (Vec::new(), wanted.room);
     let layers = layers(view, &wanted.namespace);
     let next = view.effective_versions(&layers, wanted.after.as_ref(), &mut room, |version| {
-        versions.push(version)
+        versions.push(version);
     })?;
     if wanted.form.is_partial {
         oldest_first(view, &layers, Layout::Dotenv(wanted.form.dialect), &mut versions)?;

@@ -136,8 +136,8 @@ impl Stream<'_> {
                 return has_moved && seen.undo_until().is_some();
             }
             let is_outdated = || {
-                let mut changed = changes.changed(&seen.spec.key);
-                changed.any(|changed| self.is_for(seen, |path| path == changed.as_str()))
+                let mut places = changes.changed(&seen.spec.key);
+                places.any(|place| self.is_for(seen, |path| path == place.as_str()))
             };
             // A freeze may have begun or ended.
             let is_approved = seen.status.state.as_deref() == Some("Approved");

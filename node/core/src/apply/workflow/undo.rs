@@ -116,8 +116,8 @@ fn restores_a_whole_state<V: StateView>(
     lineage: &Lineage,
 ) -> Step<bool, V> {
     let published = request.steps.last().map_or(0, |step| step.position.index);
-    let content = context.view.content_revision(&request.namespace).map_err(Stop::Fault)?;
-    Ok(content == published && schema_lineage(each(lineage)).all(|namespace| namespace.revision < published))
+    let last_change = context.view.content_revision(&request.namespace).map_err(Stop::Fault)?;
+    Ok(last_change == published && schema_lineage(each(lineage)).all(|namespace| namespace.revision < published))
 }
 
 /// Publishes the base version of one key again. Retention keeps it, since it is the one before the last.

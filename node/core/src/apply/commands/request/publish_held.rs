@@ -38,10 +38,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHel
         Err(stop) => Err(stop),
     };
     match published {
-        // The leader validates again.
-        Err(Stop::Rejected(Rejection::VerdictOutdated)) => published,
+        // After an outdated verdict the leader validates again.
+        Ok(_) | Err(Stop::Fault(_) | Stop::Rejected(Rejection::VerdictOutdated)) => published,
         Err(Stop::Rejected(rejection)) => end(context, request, &lineage, &cause(&rejection)),
-        Ok(_) | Err(Stop::Fault(_)) => published,
     }
 }
 

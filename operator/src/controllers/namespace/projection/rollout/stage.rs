@@ -414,9 +414,10 @@ fn fail(
         None
     };
     status.change_blamed = other_cause.is_none();
-    match excuse {
-        Some(excuse) => status.failure = Some(format!("{cause}. Nothing is undone: {excuse}")),
-        None => (status.failure, status.pending_undos) = (Some(cause), undoable),
+    if let Some(excuse) = excuse {
+        status.failure = Some(format!("{cause}. Nothing is undone: {excuse}"));
+    } else {
+        (status.failure, status.pending_undos) = (Some(cause), undoable);
     }
 }
 

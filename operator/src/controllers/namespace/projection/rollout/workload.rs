@@ -1,4 +1,4 @@
-//! Reduces `Deployment`s, StatefulSets, `DaemonSet`s and their pods to what a rollout needs of them.
+//! Reduces `Deployment`s, `StatefulSet`s, `DaemonSet`s and their pods to what a rollout needs of them.
 
 use std::collections::BTreeSet;
 
