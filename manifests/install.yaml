@@ -231,7 +231,7 @@ spec:
                                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                                 type: string
                               deadline:
-                                description: 'How long a workload may be unready before the stage fails. Default: `10m`.'
+                                description: 'How long a workload may be unready without progress before the stage fails. Default: `10m`.'
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -739,7 +739,7 @@ spec:
                                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                                 type: string
                               deadline:
-                                description: 'How long a workload may be unready before the stage fails. Default: `10m`.'
+                                description: 'How long a workload may be unready without progress before the stage fails. Default: `10m`.'
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -947,6 +947,10 @@ spec:
                 items:
                   description: The progress of one projection's rollout. The operator resumes from it after a restart.
                   properties:
+                    blocked:
+                      description: Why the content cannot be read or written.
+                      nullable: true
+                      type: string
                     changes:
                       description: Log indexes of the newest changes in this rollout. A publish that replaces one of them does not wait.
                       items:
@@ -963,6 +967,12 @@ spec:
                       description: Log index at which the rollout was configured. Earlier changes restarted nothing.
                       format: int64
                       type: integer
+                    replaced:
+                      description: Log indexes of the newest changes that were replaced before they had passed every stage.
+                      items:
+                        format: int64
+                        type: integer
+                      type: array
                     revision:
                       description: Log index of that content.
                       format: int64
@@ -972,6 +982,9 @@ spec:
                       items:
                         description: The progress of one stage.
                         properties:
+                          changeBlamed:
+                            description: Whether the change is taken to be the cause of that failure.
+                            type: boolean
                           configMapName:
                             description: Name of its `ConfigMap`.
                             type: string
@@ -983,7 +996,7 @@ spec:
                             description: Digest of the content of that `ConfigMap`.
                             type: string
                           failedRevision:
-                            description: Log index of the last content that failed here, until the stage passes again.
+                            description: Log index of the last earlier content that failed here, until the stage passes again.
                             format: int64
                             nullable: true
                             type: integer
@@ -1011,15 +1024,15 @@ spec:
                             description: When all workloads were first ready. The soak counts from here.
                             nullable: true
                             type: string
-                          unreadySince:
-                            description: Since when a restarted workload has been unready. The deadline counts from here.
-                            nullable: true
-                            type: string
                           workloads:
                             description: Its workloads.
                             items:
                               description: The progress of one workload towards the content of its stage.
                               properties:
+                                denial:
+                                  description: Why the API server denies its restart.
+                                  nullable: true
+                                  type: string
                                 desired:
                                   description: Number of pods that the workload should have.
                                   format: int32
@@ -1047,6 +1060,14 @@ spec:
                                   - Delivered
                                   - Failed
                                   type: string
+                                template:
+                                  description: Digest of its pod template before the restart.
+                                  nullable: true
+                                  type: string
+                                unreadySince:
+                                  description: Since when it has been unready without progress. The deadline counts from here.
+                                  nullable: true
+                                  type: string
                                 updated:
                                   description: Number of pods that have the content.
                                   format: int32
@@ -1070,6 +1091,12 @@ spec:
                         - revision
                         - workloads
                         type: object
+                      type: array
+                    unprojected:
+                      description: Log indexes of the newest changes that left the content as it was.
+                      items:
+                        format: int64
+                        type: integer
                       type: array
                   required:
                   - configMapName
@@ -2030,7 +2057,7 @@ spec:
                   maxWatchesPerPrincipal:
                     description: |-
                       Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default:
-                      1024.
+                      three quarters of `maxWatches`.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -5599,7 +5626,7 @@ spec:
         variables.before.all(o, variables.reviews.exists(r, r.reviewer == o.reviewer)
         || o.reviewedDigest != oldObject.?status.?governance.?digest.orValue(''))
       reason: Forbidden
-      message: "a review of what still waits cannot be removed"
+      message: "a review of a pending change cannot be removed"
     - expression: >-
         variables.right.check('manage').allowed()
         || (variables.now.all(k, k == 'reviews' || (k in variables.was && variables.was[k] == variables.now[k]))

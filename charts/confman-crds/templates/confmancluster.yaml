@@ -568,7 +568,7 @@ spec:
                   maxWatchesPerPrincipal:
                     description: |-
                       Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default:
-                      1024.
+                      three quarters of `maxWatches`.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
