@@ -2,8 +2,6 @@
 
 use std::path::Path;
 
-use confman_api::limits;
-
 const MIB: usize = 1 << 20;
 
 /// How much memory a node may use, and the share of each large consumer.
@@ -17,15 +15,15 @@ pub struct MemoryBudget {
 
 impl Default for MemoryBudget {
     fn default() -> Self {
-        Self { limit: 512 * MIB }
+        Self { limit: 1024 * MIB }
     }
 }
 
 impl MemoryBudget {
     /// A smaller limit does not shrink the shares any further.
-    const MIN: usize = 128 * MIB;
+    const MIN: usize = 256 * MIB;
     /// A larger limit does not make a node faster.
-    const MAX: usize = 4096 * MIB;
+    const MAX: usize = 8192 * MIB;
 
     /// For a limit of so many bytes.
     pub fn new(limit: u64) -> Self {
@@ -46,23 +44,23 @@ impl MemoryBudget {
     }
 
     /// Bytes of request bodies in flight, and as many again of writes that followers forward.
-    pub fn bodies(self) -> usize {
-        (self.limit / 32).max(2 * limits::BODY.value)
+    pub const fn bodies(self) -> usize {
+        self.limit / 64
     }
 
     /// Bytes of rendered views.
     pub const fn views(self) -> usize {
-        self.limit / 8
+        self.limit / 16
     }
 
     /// The sizes of the store. Write buffers only shrink: larger ones would lengthen the replay after a crash.
     pub fn store(self) -> confman_store::Options {
         let default = confman_store::Options::default();
         confman_store::Options {
-            block_cache_bytes: self.limit / 16,
-            tail_cache_bytes: default.tail_cache_bytes.min(self.limit / 16),
-            state_write_buffer_bytes: default.state_write_buffer_bytes.min(self.limit / 16),
-            log_write_buffer_bytes: default.log_write_buffer_bytes.min(self.limit / 32),
+            block_cache_bytes: self.limit / 32,
+            tail_cache_bytes: default.tail_cache_bytes.min(self.limit / 32),
+            state_write_buffer_bytes: default.state_write_buffer_bytes.min(self.limit / 32),
+            log_write_buffer_bytes: default.log_write_buffer_bytes.min(self.limit / 64),
             ..default
         }
     }
@@ -91,6 +89,8 @@ fn cgroup_limit(cgroups: &str, mount: &Path) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use confman_api::limits;
+
     use super::*;
 
     fn limit(cgroups: &str, files: &[(&str, &str)]) -> Option<u64> {

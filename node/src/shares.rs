@@ -19,6 +19,8 @@ struct Taken<K: Ord> {
     all: usize,
     free: usize,
     by_holder: BTreeMap<K, usize>,
+    /// Those of one holder wait in order; only the first one competes with other holders.
+    queues: BTreeMap<K, Arc<tokio::sync::Mutex<()>>>,
 }
 
 /// How much one holder may have.
@@ -47,6 +49,7 @@ impl<K: Ord + Clone> Shares<K> {
             all,
             free: all,
             by_holder: BTreeMap::new(),
+            queues: BTreeMap::new(),
         };
         Self(Arc::new(Mutex::new(taken)), Arc::default())
     }
@@ -58,6 +61,12 @@ impl<K: Ord + Clone> Shares<K> {
 
     /// As [`Self::take`], waiting until others have returned enough.
     pub async fn take_when_free(&self, holder: K, amount: usize) -> Share<K> {
+        let queue = {
+            let queues = &mut self.0.lock().queues;
+            queues.retain(|_, queue| Arc::strong_count(queue) > 1);
+            Arc::clone(queues.entry(holder.clone()).or_default())
+        };
+        let _first = queue.lock().await;
         loop {
             let returned = self.1.notified();
             if let Some(share) = self.take(holder.clone(), amount) {
@@ -117,6 +126,10 @@ impl<K: Ord> Drop for Share<K> {
 
 #[cfg(test)]
 mod tests {
+    use std::pin::pin;
+
+    use futures::poll;
+
     use super::*;
 
     fn greedy(shares: &Shares<u8>, holder: u8) -> Vec<Share<u8>> {
@@ -137,6 +150,19 @@ mod tests {
         assert_eq!(shares.taken(), 0);
         assert!(shares.0.lock().by_holder.is_empty(), "nobody is remembered");
         assert_eq!(greedy(&shares, 1).len(), 512);
+    }
+
+    #[tokio::test]
+    async fn a_holder_waits_in_order_and_keeps_nobody_else_waiting() {
+        let shares = Shares::new(100);
+        let held = shares.take(1, 50);
+        let (mut first, mut second) = (pin!(shares.take_when_free(1, 60)), pin!(shares.take_when_free(1, 1)));
+        assert!(poll!(&mut first).is_pending());
+        assert!(poll!(pin!(shares.take_when_free(2, 10))).is_ready());
+        drop(held);
+        assert!(poll!(&mut second).is_pending(), "it fits, but it is not its turn");
+        assert!(poll!(&mut first).is_ready());
+        assert!(poll!(&mut second).is_ready());
     }
 
     #[test]

@@ -105,11 +105,12 @@ pub async fn follow(folder: &Path, count: usize) -> anyhow::Result<String> {
     }
     // A poll that is still on its way is answered at once, which only counts against the node.
     let mut writer = application::writer(&cluster, "/shop/team/app", KEYS).await?;
+    let idle = cluster.processes()[0].memory().now_kib >> 10;
     let began = Instant::now();
     writer.call(SEQUENCE).await?;
     let outcome = outcome(pods, began).await?;
     Ok(format!(
-        "| {count} long polls on one node get the new view | {outcome} | {} MiB |\n",
+        "| {count} long polls on one node get the new view | {outcome} | {} MiB; {idle} MiB while waiting |\n",
         peak_mib(&cluster)
     ))
 }

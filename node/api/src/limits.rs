@@ -55,7 +55,7 @@ limits! {
     VALUE_DEPTH = "value-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of JSON in a body.";
     SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema; 262144 bytes at cluster version 1.";
     BODY = "body", 2 * 1024 * 1024, "bytes", "Largest body of a request; a value in base64 fits.";
-    BODIES = "bodies", 16 * 1024 * 1024, "bytes", "Most bytes of all bodies over 4 KiB in flight, half of them for one principal if it is alone: 1/32 of `--memory-limit`. Others wait up to 10 seconds.";
+    BODIES = "bodies", 16 * 1024 * 1024, "bytes", "Most bytes of all bodies over 4 KiB in flight, half of them for one principal if it is alone: 1/64 of `--memory-limit`. Others wait up to 10 seconds.";
     BODY_TIME = "body-time", 30_000, "ms", "Longest time until the body of a request is complete.";
     HEADER = "header", 16 * 1024, "bytes", "Largest header of a request, all lines together.";
     HEADER_LINES = "header-lines", 64, "lines", "Most header lines of a request.";

@@ -6,34 +6,37 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use socket2::{Domain, Socket, Type};
 use tokio::net::TcpListener;
 
-/// The kernel lowers it to `net.core.somaxconn`.
-const BACKLOG: i32 = 4_096;
+/// Room for all pods of a large Deployment at once. The kernel lowers it to `net.core.somaxconn`.
+const BACKLOG: i32 = 16_384;
 
 /// Listens on `address`. As in Kubernetes' own components, `0.0.0.0` and `[::]` both mean every address of both families, or of
 /// IPv4 alone on a host without IPv6.
+#[expect(clippy::unused_async, reason = "the socket must be registered within a runtime")]
 pub async fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     if address.ip().is_unspecified() {
-        or_ipv4(dual_stack(address.port()), address.port()).await
+        or_ipv4(listen((Ipv6Addr::UNSPECIFIED, address.port()).into()), address.port())
     } else {
-        TcpListener::bind(address).await
+        listen(address)
     }
 }
 
-fn dual_stack(port: u16) -> io::Result<TcpListener> {
-    let socket = Socket::new(Domain::IPV6, Type::STREAM, None)?;
-    // The default depends on the host (`net.ipv6.bindv6only`).
-    socket.set_only_v6(false)?;
+fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
+    if address.is_ipv6() {
+        // The default depends on the host (`net.ipv6.bindv6only`).
+        socket.set_only_v6(false)?;
+    }
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
-    socket.bind(&SocketAddr::from((Ipv6Addr::UNSPECIFIED, port)).into())?;
+    socket.bind(&address.into())?;
     socket.listen(BACKLOG)?;
     TcpListener::from_std(socket.into())
 }
 
-async fn or_ipv4(dual_stack: io::Result<TcpListener>, port: u16) -> io::Result<TcpListener> {
+fn or_ipv4(dual_stack: io::Result<TcpListener>, port: u16) -> io::Result<TcpListener> {
     match dual_stack {
         // Kernels and sandboxes report a lack of IPv6 with different errors.
-        Err(error) if error.kind() != ErrorKind::AddrInUse => TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)).await,
+        Err(error) if error.kind() != ErrorKind::AddrInUse => listen((Ipv4Addr::UNSPECIFIED, port).into()),
         bound => bound,
     }
 }
@@ -61,7 +64,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_host_without_ipv6_listens_on_ipv4() {
-        let listener = or_ipv4(Err(ErrorKind::Unsupported.into()), 0).await;
+        let listener = or_ipv4(Err(ErrorKind::Unsupported.into()), 0);
         let bound = listener.expect("a free port").local_addr().expect("an address");
         assert_eq!(bound.ip(), Ipv4Addr::UNSPECIFIED);
     }

@@ -100,9 +100,9 @@ pub struct RunArgs {
     /// quarters of `--max-watches`.
     #[arg(long, env = "CONFMAN_MAX_WATCHES_PER_PRINCIPAL", value_parser = count(1))]
     pub max_watches_per_principal: Option<usize>,
-    /// Memory in bytes that request bodies, storage and caches are sized for, between 128 MiB and 4 GiB. Default: the
-    /// container's limit, else 512 MiB.
-    #[arg(long, env = "CONFMAN_MEMORY_LIMIT", value_parser = clap::value_parser!(u64).range(128 << 20..))]
+    /// Memory in bytes that request bodies, storage and caches are sized for, between 256 MiB and 8 GiB. Default: the
+    /// container's limit, else 1 GiB.
+    #[arg(long, env = "CONFMAN_MEMORY_LIMIT", value_parser = clap::value_parser!(u64).range(256 << 20..))]
     pub memory_limit: Option<u64>,
     /// Directory with one file per API key, named after the key and containing `sha256:HEX` of its text.
     #[arg(long, env = "CONFMAN_API_KEYS_DIR")]

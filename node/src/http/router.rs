@@ -179,9 +179,12 @@ async fn handle(
     } else {
         None
     };
-    // Values are read most often: such a request is not to carry, and copy, what the largest handler needs.
+    // Values and views are read most often: such a request is not to carry, and copy, what the largest handler needs.
     if call.route.id == RouteId::ReadConfig {
         return config::read(app, &call).await;
+    }
+    if call.route.id == RouteId::Effective {
+        return Box::pin(effective::read(app, &call)).await;
     }
     Box::pin(dispatch(app, &call, body)).await
 }
@@ -191,10 +194,11 @@ async fn handle(
 async fn room_for(app: &App, call: &Call, bytes: u64) -> Result<Share<Principal>, Problem> {
     let bytes = usize::try_from(bytes).map_or(limits::BODY.value, |bytes| bytes.min(limits::BODY.value));
     let caller = &call.actor()?.person.principal;
-    if let Some(room) = app.bodies.take(caller.clone(), bytes) {
+    let mut room = Box::pin(app.bodies.take_when_free(caller.clone(), bytes));
+    if let Some(room) = room.as_mut().now_or_never() {
         return Ok(room);
     }
-    let room = timeout(ROOM_WAIT, app.bodies.take_when_free(caller.clone(), bytes)).map_err(|_| {
+    let room = timeout(ROOM_WAIT, room).map_err(|_| {
         let detail = "the node's memory budget for request bodies is used up, or your share of it; nothing was written";
         let limit = Limit {
             value: app.bodies.total(),

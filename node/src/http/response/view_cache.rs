@@ -10,6 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::digest::Digest;
+use confman_core::ids::NamespacePath;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use quick_cache::sync::{Cache, DefaultLifecycle};
@@ -76,6 +77,8 @@ impl Weighter<ViewKey, Cached> for ByBytes {
 /// The cache of a node.
 pub struct ViewCache {
     views: Cache<ViewKey, Cached, ByBytes>,
+    /// By namespace: an applied log index, and the revision of its view at that index.
+    revisions: Cache<NamespacePath, (u64, u64)>,
     /// Bounds the memory of views that are being rendered.
     renderers: Semaphore,
 }
@@ -104,8 +107,24 @@ impl ViewCache {
         let cpus = std::thread::available_parallelism().map_or(1, NonZero::get);
         Self {
             views,
+            revisions: Cache::new(items),
             renderers: Semaphore::new(cpus.clamp(2, 8)),
         }
+    }
+
+    /// The revision of the view of `namespace` at the log index `applied`, which is `read` once per index.
+    pub(crate) fn revision<E>(
+        &self,
+        namespace: &NamespacePath,
+        applied: u64,
+        read: impl FnOnce() -> Result<u64, E>,
+    ) -> Result<u64, E> {
+        if let Some((_, revision)) = self.revisions.get(namespace).filter(|(index, _)| *index == applied) {
+            return Ok(revision);
+        }
+        let revision = read()?;
+        self.revisions.insert(namespace.clone(), (applied, revision));
+        Ok(revision)
     }
 
     pub(crate) fn get(&self, key: &ViewKey) -> Option<Cached> {

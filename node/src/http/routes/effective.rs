@@ -75,6 +75,15 @@ pub(super) fn revision(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Re
     Ok(last.min(view.applied().map_or(0, |applied| applied.index)))
 }
 
+/// [`revision`] of the state that is applied now.
+pub(super) fn current_revision(app: &App, namespace: &NamespacePath) -> Result<u64, Problem> {
+    let found = app.reader.state().read(|view| {
+        let applied = view.applied().map_or(0, |applied| applied.index);
+        app.views.revision(namespace, applied, || revision(view, namespace))
+    });
+    found.map_err(|error| storage_problem(&error))
+}
+
 /// The namespaces that are seen through `namespace` at the moment of `view`, nearest first.
 pub(super) fn layers(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Vec<NamespacePath> {
     access::layers(view.namespaces(), namespace)
@@ -257,8 +266,7 @@ fn place(call: &Call) -> Result<(Option<ConfigKey>, Option<u64>), Problem> {
 fn tag(app: &App, wanted: &Wanted) -> Result<Digest, Problem> {
     let (namespace, limit) = (&wanted.namespace, wanted.room.items);
     let state = app.reader.state();
-    let revision = state.read(|view| revision(view, namespace));
-    let revision = revision.map_err(|error| storage_problem(&error))?;
+    let revision = current_revision(app, namespace)?;
     let cluster = state.cluster().map(|cluster| cluster.cluster_id.to_string());
     let (form, after) = (wanted.form.name(), wanted.after.as_ref().map_or("", ConfigKey::as_str));
     let text = format!(

@@ -18,7 +18,7 @@ use super::effective;
 use super::watch::{begin, take_place};
 use crate::auth::access::may;
 use crate::http::App;
-use crate::http::extract::call::{Call, bad_parameter, read_problem, refuse_parameters, storage_problem};
+use crate::http::extract::call::{Call, bad_parameter, read_problem, refuse_parameters};
 use crate::http::response::reply;
 use crate::raft::read::Seen;
 use crate::tasks::watch::{Filter, Interest, Keys, Kinds, Listener, Start, Step, Watcher, parse_position};
@@ -106,8 +106,7 @@ async fn view_after(
     loop {
         // What is applied later may not be in the revision.
         let applied = app.reader.state().applied().map_or(0, |applied| applied.index);
-        let revision = app.reader.state().read(|view| effective::revision(view, &namespace));
-        let revision = revision.map_err(|error| storage_problem(&error))?;
+        let revision = effective::current_revision(app, &namespace)?;
         if revision > position.index || effective::viewed(app, call)?.as_ref() != Some(&namespace) {
             return Ok(None);
         }
