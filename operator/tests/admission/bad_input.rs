@@ -87,7 +87,10 @@ fn least(schema: &Value, name: &str) -> Value {
             let fields = required.map(|name| (name.to_owned(), least(&schema["properties"][name], name)));
             Value::Object(fields.collect())
         }
-        Some("array") => json!([]),
+        Some("array") => {
+            let fewest = 0..schema["minItems"].as_u64().unwrap_or(0);
+            fewest.map(|_| least(&schema["items"], "")).collect()
+        }
         Some("integer") => json!(schema["minimum"].as_i64().unwrap_or(1)),
         Some("boolean") => json!(false),
         Some(_) | None => match (schema["enum"].get(0), name) {

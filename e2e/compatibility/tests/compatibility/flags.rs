@@ -34,6 +34,8 @@ fn facts(directory: &Path) -> anyhow::Result<BTreeSet<String>> {
                 if indent <= 6 {
                     subject = format!("{command} {}", first.trim_end_matches(','));
                     let names = text.split(' ').take_while(|word| word.starts_with('-'));
+                    // `--wait[=<UNTIL>]` is still given as `--wait`.
+                    let names = names.filter_map(|name| name.split('[').next());
                     facts.extend(names.map(|name| format!("{command} {}", name.trim_end_matches(','))));
                 }
                 facts.extend(attributes(text).map(|attribute| format!("{subject} {attribute}")));

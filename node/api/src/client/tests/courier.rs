@@ -64,6 +64,7 @@ pub(super) async fn call(courier: &CourierClient, id: RouteId) -> bool {
             };
             drop(courier.projection(&query).await);
         }
+        RouteId::Publications => drop(courier.publications(&place().0, true, 0, 9).await),
         RouteId::Follow => drop(courier.watch(None).next().await),
         RouteId::ReleaseNamespace => {
             let (path, claim) = (place().0, claim());

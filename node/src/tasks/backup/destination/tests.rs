@@ -8,7 +8,7 @@ fn only_folders_and_buckets_are_places() {
         let error = Destination::parse(url).expect_err("it is refused");
         error.to_string()
     };
-    assert!(refused("file://backups").contains("begins with /"));
+    assert!(refused("file://backups").contains("must begin with /"));
     assert!(refused("https://example.org").contains("not file, s3, gs or az"));
     for url in ["s3:///prefix", "gs:///prefix", "az:///prefix"] {
         assert!(refused(url).contains("bucket is missing"), "{url}");
