@@ -53,6 +53,7 @@ test: ## Run every test: units, storage, nodes over sockets, operator against a 
 test-long: prepare build ## Run the long forms: tests named long_…, more simulation seeds, damaged volumes and generated requests
 	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_
 	@$(STEP) "doc tests" cargo test --workspace --locked --no-fail-fast --doc
+	@$(MAKE) rustdoc
 	@$(MAKE) sim SEEDS=$(or $(SEEDS),1000)
 	@$(MAKE) damage FLIPS=$(or $(FLIPS),1000)
 	@$(MAKE) schemathesis
@@ -155,18 +156,21 @@ lint:
 	@$(STEP) "clippy" cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
 
 .PHONY: verify
-verify: prepare lint ## Check format, lints, docs, dependencies, tidiness and generated files; writes nothing
+verify: prepare lint ## Check format, lints, links, dependencies, tidiness and generated files; writes nothing
 	@$(STEP) "shellcheck" e2e/scripts/tool shellcheck --severity warning $$(git grep -l '^#!/usr/bin/env bash' -- ':!*.rs' ':!*.md')
 	@$(STEP) "go vet" e2e/scripts/go -C e2e/kube vet ./local ./pause
 	@$(STEP) "console: format, tsc, ESLint, dist" e2e/scripts/console check
 	@$(STEP) "libraries without the client feature" cargo check --package confman-api --package confman-crds --locked --quiet
 	@$(STEP) "examples: go vet" e2e/scripts/go vet docs/examples/watch.go
 	@$(STEP) "examples: ESLint" bash -c 'cd docs/examples && ../../node/console/node_modules/.bin/eslint --max-warnings 0 -c ../../node/console/eslint.config.js .'
-	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
 	@$(STEP) "bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
 	@$(STEP) "mutation patches apply" e2e/scripts/mutations check
 	@$(STEP) "tidy, dependency arrows" cargo test --workspace --locked --quiet --test tidy
 	@$(STEP) "generated files" cargo test --workspace --locked --quiet committed
+
+.PHONY: rustdoc
+rustdoc: prepare ## Build the Rust documentation, and fail on a broken link in a doc comment
+	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
 
 .PHONY: fix
 fix: prepare ## Rewrite what can be rewritten: format, clippy's suggestions, generated files
