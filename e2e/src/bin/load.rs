@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use confman_e2e::harness::nodes;
-use confman_e2e::load::compare::{Findings, Load, STALE_READS, System, TASKS, Target};
+use confman_e2e::load::compare::{Findings, Load, STALE_READS, System, TASKS, Target, WRITES};
 use confman_e2e::load::growth::{self, Growth};
 use confman_e2e::load::{bare, change_sets, memory, pages, pods, report, scratch_folder, views, watches};
 
@@ -25,6 +25,8 @@ enum Command {
     Compare(Load),
     /// Stale reads of Confman, with their login, beside the bare server's, in turns.
     Reads(Load),
+    /// Writes of Confman and etcd, in alternating rounds.
+    Writes(Load),
     /// Confman alone: its own nodes, or a running one.
     Confman {
         #[command(flatten)]
@@ -108,6 +110,7 @@ async fn main() -> anyhow::Result<()> {
             &[System::Confman, System::Etcd, System::Bare][..],
         ),
         Command::Reads(load) => ("reads", load, &[STALE_READS][..], &[System::Confman, System::Bare][..]),
+        Command::Writes(load) => ("writes", load, &[WRITES][..], &[System::Confman, System::Etcd][..]),
         Command::Confman {
             load,
             url: Some(address),

@@ -63,11 +63,13 @@ pub enum Task {
     Publish(&'static [u16]),
 }
 
+/// Direct writes.
+pub const WRITES: Task = Task::Each(Operation::Put, "put", &[1, 64, 256, 1024]);
 /// Reads of whatever a node knows.
 pub const STALE_READS: Task = Task::Each(Operation::GetStale, "get stale", &[64, 256]);
 /// Everything.
 pub const TASKS: [Task; 7] = [
-    Task::Each(Operation::Put, "put", &[1, 64, 256, 1024]),
+    WRITES,
     Task::OverHttp2(Operation::Put, "put", &[1, 64, 256, 1024]),
     STALE_READS,
     Task::OverHttp2(Operation::GetStale, "get stale", &[64, 256]),

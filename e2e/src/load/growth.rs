@@ -30,6 +30,8 @@ const SETTLE: Duration = Duration::from_mins(5);
 const VERSIONS_OF_A_KEY: u64 = 10;
 /// Beyond so many keys, each has more versions.
 const MOST_KEYS_WITH_A_PAST: u64 = 100_000;
+/// Rounds in which a node with history alternates with a new one. A shared machine changes speed while it is filled.
+const CONTROLLED_ROUNDS: usize = 4;
 const TASKS: [Task; 2] = [
     Task::Each(Operation::Put, "put", &[CLIENTS]),
     Task::Each(Operation::GetStale, "get", &[CLIENTS]),
@@ -65,14 +67,30 @@ struct Size {
     versions: u64,
 }
 
+/// Operations per second.
+#[derive(Clone, Copy, Debug)]
+struct Rates {
+    writes: f64,
+    reads: f64,
+}
+
+impl Rates {
+    fn of(findings: &Findings) -> anyhow::Result<Self> {
+        let rate = |operation| findings.report().per_second(operation).context("nothing was measured");
+        Ok(Self {
+            writes: rate("put")?,
+            reads: rate("get")?,
+        })
+    }
+}
+
 /// One size, and what it cost.
 #[derive(Clone, Debug)]
 struct Point {
     size: Size,
-    /// Writes a second.
-    writes: f64,
-    /// Reads a second.
-    reads: f64,
+    rates: Rates,
+    /// Of a new cluster in alternating rounds; only for sizes with history.
+    control: Option<Rates>,
     /// Resident memory of the largest node after the load.
     memory_kib: u64,
     /// From the start of a node that was killed until it is ready.
@@ -151,8 +169,8 @@ pub async fn measure(growth: &Growth, folder: &Path, say: fn(&str)) -> anyhow::R
 
 async fn measure_one(size: Size, seconds: u64, folder: &Path, say: fn(&str)) -> anyhow::Result<Point> {
     let folder = tempfile::tempdir_in(folder).context("create a folder for the nodes")?;
-    let options = nodes::Options::new(folder.path(), usize::from(size.nodes))?;
-    let mut cluster = LocalNodes::start(&options).await?;
+    let options = |name| nodes::Options::new(&folder.path().join(name), usize::from(size.nodes));
+    let mut cluster = LocalNodes::start(&options("measured")?).await?;
     let load = Load {
         clients: Vec::new(),
         seconds,
@@ -163,31 +181,41 @@ async fn measure_one(size: Size, seconds: u64, folder: &Path, say: fn(&str)) -> 
         rate: None,
         etcd: etcd::default_program(),
     };
-    let target = Target {
-        http: &cluster.http,
-        api_key: &cluster.api_key,
-        people: None,
-        processes: cluster.processes(),
-    };
-    if size.versions > 0 {
+    let mut findings = Findings::new(say);
+    let mut control = None;
+    if size.versions == 0 {
+        findings.measure_confman(&load, &TASKS, &target(&cluster)).await?;
+    } else {
         let past = Load {
             keys: MOST_KEYS_WITH_A_PAST.min(size.versions / VERSIONS_OF_A_KEY),
             ..load.clone()
         };
-        fill(&past, size.versions, &target).await?;
-        settle(target.processes).await;
+        fill(&past, size.versions, &target(&cluster)).await?;
+        let (new, mut of_new) = (LocalNodes::start(&options("control")?).await?, Findings::new(say));
+        for _ in 0..CONTROLLED_ROUNDS {
+            settle(cluster.processes()).await;
+            of_new.measure_confman(&load, &TASKS, &target(&new)).await?;
+            settle(new.processes()).await;
+            findings.measure_confman(&load, &TASKS, &target(&cluster)).await?;
+        }
+        control = Some(Rates::of(&of_new)?);
     }
-    let mut findings = Findings::new(say);
-    findings.measure_confman(&load, &TASKS, &target).await?;
-    let memory_kib = largest(cluster.processes(), |memory| memory.now_kib);
-    let speed = |operation| findings.report().per_second(operation).context("nothing was measured");
     Ok(Point {
         size,
-        writes: speed("put")?,
-        reads: speed("get")?,
-        memory_kib,
+        rates: Rates::of(&findings)?,
+        control,
+        memory_kib: largest(cluster.processes(), |memory| memory.now_kib),
         restart: cluster.restart(0).await?,
     })
+}
+
+fn target(cluster: &LocalNodes) -> Target<'_> {
+    Target {
+        http: &cluster.http,
+        api_key: &cluster.api_key,
+        people: None,
+        processes: cluster.processes(),
+    }
 }
 
 /// Waits until the nodes rest: a database goes on merging its files for a while, which a cluster that has its past for longer does not.
@@ -209,20 +237,29 @@ impl Grown {
     /// A table for each thing that grows.
     pub fn to_markdown(&self) -> String {
         let about = format!(
-            "{CLIENTS} clients, {} s for each figure; where nothing else is said {} nodes, values of {} bytes, {} keys.\n",
+            "{CLIENTS} clients, {} s for each figure; where nothing else is said {} nodes, values of {} bytes, {} keys.\n\
+             Cost is relative to a new node, over {CONTROLLED_ROUNDS} alternating rounds.\n",
             self.seconds, USUAL.nodes, USUAL.value_bytes, USUAL.keys
         );
         let tables = self.series.iter().map(|series| {
             let cells = |point: &Point| {
-                vec![
+                let mut cells = vec![
                     (series.label)(&point.size),
-                    format!("{:.0}", point.writes),
-                    format!("{:.0}", point.reads),
+                    format!("{:.0}", point.rates.writes),
+                    format!("{:.0}", point.rates.reads),
                     format!("{}", point.memory_kib / 1024),
                     format!("{:.1}", point.restart.as_secs_f64()),
-                ]
+                ];
+                if let Some(control) = point.control {
+                    cells.push(format!("{:.2}×", control.writes / point.rates.writes));
+                    cells.push(format!("{:.2}×", control.reads / point.rates.reads));
+                }
+                cells
             };
-            let head = [series.title, "Writes/s", "Reads/s", "Memory MiB", "Ready after s"];
+            let mut head = vec![series.title, "Writes/s", "Reads/s", "Memory MiB", "Ready after s"];
+            if series.points.iter().any(|point| point.control.is_some()) {
+                head.extend(["Write cost", "Read cost"]);
+            }
             let rows: Vec<_> = series.points.iter().map(cells).collect();
             format!("\n{}", report::table(&head, &rows))
         });
@@ -237,8 +274,10 @@ impl Grown {
                 "valueBytes": point.size.value_bytes,
                 "keys": point.size.keys,
                 "versions": point.size.versions,
-                "writesPerSecond": point.writes,
-                "readsPerSecond": point.reads,
+                "writesPerSecond": point.rates.writes,
+                "readsPerSecond": point.rates.reads,
+                "controlWritesPerSecond": point.control.map(|control| control.writes),
+                "controlReadsPerSecond": point.control.map(|control| control.reads),
                 "memoryKib": point.memory_kib,
                 "readyAfterSeconds": point.restart.as_secs_f64(),
             })
@@ -253,8 +292,11 @@ impl Grown {
         for series in &self.series {
             let axis: Vec<_> = series.points.iter().map(|point| (series.label)(&point.size)).collect();
             let lines = [
-                ("writes/s", series.points.iter().map(|point| point.writes).collect()),
-                ("reads/s", series.points.iter().map(|point| point.reads).collect()),
+                (
+                    "writes/s",
+                    series.points.iter().map(|point| point.rates.writes).collect(),
+                ),
+                ("reads/s", series.points.iter().map(|point| point.rates.reads).collect()),
             ];
             let path = folder.join(format!("growth-{}.svg", series.name));
             std::fs::write(&path, plot::chart(series.title, &axis, &lines))
