@@ -66,7 +66,7 @@ impl Default for Metrics {
     fn default() -> Self {
         let mut register = Register::default();
         let version = [("version", env!("CARGO_PKG_VERSION"))];
-        register.info("build", version, "Version of the program; always 1.");
+        register.info("build", version, "Version of the binary; always 1.");
         let http = http::HttpMetrics::new(&mut register);
         let writes = writes::WriteMetrics::new(&mut register);
         let raft = raft::RaftMetrics::new(&mut register);

@@ -48,25 +48,30 @@ impl Default for Metrics {
         let mut registry = Registry::with_prefix("confman_admission");
         let histogram: fn() -> Histogram = || Histogram::new(DURATIONS);
         let reviews = Family::new_with_constructor(histogram);
-        registry.register_with_unit("review", "Time of an answer", Unit::Seconds, reviews.clone());
+        registry.register_with_unit("review", "Latency of admission reviews", Unit::Seconds, reviews.clone());
         let signatures = Family::new_with_constructor(histogram);
-        registry.register_with_unit("sign", "Time to sign a stored stamp", Unit::Seconds, signatures.clone());
+        registry.register_with_unit(
+            "sign",
+            "Latency of signing a stored stamp",
+            Unit::Seconds,
+            signatures.clone(),
+        );
         let upkeep_failures = Counter::default();
         registry.register(
             "upkeep_failures",
-            "Failures to look after certificate, stamp keys and webhook",
+            "Failures to reconcile the certificate, stamp keys or webhook",
             upkeep_failures.clone(),
         );
         let (certificate_end, stamp_key_end) = (Gauge::default(), Gauge::default());
         registry.register_with_unit(
             "certificate_end_timestamp",
-            "When the certificate of the service ends",
+            "Expiry of the webhook's serving certificate",
             Unit::Seconds,
             certificate_end.clone(),
         );
         registry.register_with_unit(
             "stamp_key_end_timestamp",
-            "When the last stamp key ends",
+            "Expiry of the last stamp key",
             Unit::Seconds,
             stamp_key_end.clone(),
         );

@@ -101,24 +101,29 @@ impl Default for Metrics {
     fn default() -> Self {
         let mut registry = Registry::with_prefix("confman_operator");
         let reconciles = Family::default();
-        registry.register("reconciles", "Reconciles of an object", reconciles.clone());
+        registry.register("reconciles", "Reconciliations by kind and result", reconciles.clone());
         let histogram: fn() -> Histogram = || Histogram::new(DURATIONS);
         let durations = Family::new_with_constructor(histogram);
-        registry.register_with_unit("reconcile", "Time of a reconcile", Unit::Seconds, durations.clone());
+        registry.register_with_unit(
+            "reconcile",
+            "Duration of reconciliations",
+            Unit::Seconds,
+            durations.clone(),
+        );
         let leads = Gauge::default();
         registry.register("leads", "1 while this process holds the Lease", leads.clone());
         let withheld = Counter::default();
         registry.register(
             "events_withheld",
-            "Events that were not published, since there were too many at once",
+            "Kubernetes events dropped by rate limiting",
             withheld.clone(),
         );
         let (waiting, objects, guarded) = (Gauge::default(), Family::default(), Gauge::default());
-        registry.register("requests_waiting", "Requests that wait for their turn", waiting.clone());
+        registry.register("requests_waiting", "Queued publish requests", waiting.clone());
         registry.register("objects", "Clusters and config namespaces", objects.clone());
         registry.register(
             "guarded",
-            "1 while policies, webhook and definitions are as installed; counts where `leads` is 1",
+            "1 on the leader while admission policies, webhook and CRDs are intact",
             guarded.clone(),
         );
         Self {

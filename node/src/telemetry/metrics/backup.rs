@@ -18,18 +18,15 @@ impl BackupMetrics {
         Self {
             configured: register.level(
                 "backup_configured",
-                "1 if this node knows where backups go, 0 if there will be none.",
+                "1 if this node has a backup destination, otherwise 0.",
             ),
             last_at: register.level(
                 "backup_last_timestamp_seconds",
-                "When the newest complete backup was begun, as Unix time; 0 where none was taken or looked for.",
+                "Start time of the latest successful backup, as Unix time; 0 if this node knows of none.",
             ),
-            last_bytes: register.level("backup_last_bytes", "Size of the newest complete backup."),
-            failures: register.counter("backup_failures", "Backups that could not be taken since the start."),
-            prune_failures: register.counter(
-                "backup_prune_failures",
-                "Times that old or incomplete backups could not be deleted since the start.",
-            ),
+            last_bytes: register.level("backup_last_bytes", "Size of the latest successful backup."),
+            failures: register.counter("backup_failures", "Failed backups."),
+            prune_failures: register.counter("backup_prune_failures", "Failures to delete old or incomplete backups."),
         }
     }
 }

@@ -23,25 +23,21 @@ impl HttpMetrics {
             requests: register.counters(
                 "http_requests",
                 ["method", "route", "status"],
-                "Requests by route pattern and class of the status.",
+                "HTTP requests by route pattern and status class.",
             ),
             duration: register.latencies(
                 "http_request_duration",
                 ["method", "route"],
-                "Time from the header of a request to the header of its answer, without what it waited for a change.",
+                "HTTP latency from request headers to response headers, excluding long-poll waits.",
             ),
-            problems: register.counters(
-                "http_problems",
-                ["problem"],
-                "Answers that are no success, by type of the problem.",
-            ),
+            problems: register.counters("http_problems", ["problem"], "HTTP error responses by problem type."),
             in_flight: register.levels(
                 "http_requests_in_flight",
                 ["port"],
-                "Requests at work now; at the limit new ones are refused.",
+                "HTTP requests in flight; at the limit new ones are rejected.",
             ),
-            limit: register.levels("http_requests_limit", ["port"], "Requests that may be at work at once."),
-            watchers: register.level("watchers", "Open streams and waiting reads."),
+            limit: register.levels("http_requests_limit", ["port"], "Maximum concurrent HTTP requests."),
+            watchers: register.level("watchers", "Open watch streams and long polls."),
         }
     }
 

@@ -47,13 +47,13 @@ pub(super) struct RaftMetrics {
 impl RaftMetrics {
     pub(super) fn new(register: &mut Register) -> Self {
         Self {
-            state: register.levels("raft_state", ["state"], "1 for the state that this node is in."),
+            state: register.levels("raft_state", ["state"], "1 for this node's current Raft state."),
             is_leader: register.level("raft_is_leader", "1 on the leader."),
             has_leader: register.level("raft_has_leader", "1 if this node knows a leader."),
-            leader_changes: register.counter("raft_leader_changes", "How often another leader became known here."),
+            leader_changes: register.counter("raft_leader_changes", "Leader changes seen by this node."),
             disputed_comparisons: register.counter(
                 "raft_disputed_comparisons",
-                "How often this node, as leader, found that replicas differ and no majority says which is right.",
+                "Consistency checks in which this node, as leader, found divergence and no quorum agreed on a state.",
             ),
             term: register.level("raft_term", "Current term."),
             last_log_index: register.level("raft_last_log_index", "Last entry in the log."),
@@ -61,11 +61,11 @@ impl RaftMetrics {
             applied_index: register.level("raft_applied_index", "Last applied entry."),
             snapshot_index: register.level("raft_snapshot_index", "Last entry in the snapshot."),
             purged_index: register.level("raft_purged_index", "Last entry purged from the log."),
-            voters: register.level("raft_voters", "Members that vote."),
-            learners: register.level("raft_learners", "Members that do not vote."),
+            voters: register.level("raft_voters", "Voting members."),
+            learners: register.level("raft_learners", "Non-voting members (learners)."),
             voters_heard: register.level(
                 "raft_voters_heard",
-                "On the leader: voters, itself included, that answered within 3 s. 0 elsewhere.",
+                "On the leader: voters, itself included, that responded within 3 s. 0 elsewhere.",
             ),
             quorum_margin: register.level(
                 "raft_quorum_margin",
@@ -73,15 +73,15 @@ impl RaftMetrics {
             ),
             quorum_acknowledged: register.age(
                 "raft_quorum_acknowledged_age",
-                "On the leader: time since a quorum last confirmed it. Not a number elsewhere.",
+                "On the leader: time since a quorum last acknowledged it. NaN elsewhere.",
             ),
             replication_lag: register.level(
                 "raft_replication_lag_entries",
-                "On the leader: entries that the slowest member is behind. 0 elsewhere.",
+                "On the leader: replication lag of the slowest member, in log entries. 0 elsewhere.",
             ),
             state_age: register.age(
                 "state_age",
-                "Time since the state here was known to be all that was committed. Not a number before a leader was heard.",
+                "Staleness: time since this node was last known to be up to date. NaN until it hears from a leader.",
             ),
         }
     }

@@ -223,7 +223,7 @@ impl Register {
 /// # Panics
 /// Never: writing to a string does not fail.
 pub(crate) fn markdown(rows: &[Row]) -> String {
-    let mut text = String::from("| Metric | Kind | Labels | What it says |\n|---|---|---|---|\n");
+    let mut text = String::from("| Metric | Type | Labels | Description |\n|---|---|---|---|\n");
     for row in rows {
         let (name, kind, about) = (&row.name, row.kind, row.about);
         let labels: Vec<_> = row.labels.iter().map(|label| format!("`{label}`")).collect();

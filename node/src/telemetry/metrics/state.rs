@@ -21,12 +21,9 @@ impl StateMetrics {
             namespaces: register.level("namespaces", "Config namespaces."),
             open_requests: register.level(
                 "publish_requests_open",
-                "Publish requests that wait for review; counted up to 10000.",
+                "Publish requests pending review; counted up to 10000.",
             ),
-            api_keys: register.level(
-                "api_keys",
-                "API keys that this node has read from files; issued ones are not among them.",
-            ),
+            api_keys: register.level("api_keys", "API keys loaded from files, excluding issued keys."),
         }
     }
 

@@ -24,20 +24,24 @@ pub(super) struct StoreMetrics {
 impl StoreMetrics {
     pub(super) fn new(register: &mut Register) -> Self {
         Self {
-            free_bytes: register.level("volume_free_bytes", "Bytes of the volume that are free to the node."),
+            free_bytes: register.level("volume_free_bytes", "Free disk space on the data volume."),
             is_full: register.level(
                 "storage_full",
                 "1 while writes are refused because the volume is almost full.",
             ),
             log_bytes: register.level("log_disk_bytes", "Size of the log on disk."),
             state_bytes: register.level("state_disk_bytes", "Size of the state on disk."),
-            memory_bytes: register.level("rocksdb_memory_bytes", "Memory of the storage engine."),
-            tail_cache_bytes: register.level("log_tail_cache_bytes", "Log entries kept in memory."),
-            queued_bytes: register.level("log_queued_bytes", "Log entries that wait for the disk."),
-            since_snapshot_bytes: register.level("log_since_snapshot_bytes", "Log since the last snapshot."),
-            appended_entries: register.counter("log_appended_entries", "Entries handed to the log since the start."),
-            flushed_entries: register.counter("log_flushed_entries", "Entries made durable since the start."),
-            synced_batches: register.counter("log_synced_batches", "Batches written and synced since the start."),
+            memory_bytes: register.level("rocksdb_memory_bytes", "Memory used by RocksDB."),
+            tail_cache_bytes: register.level("log_tail_cache_bytes", "Size of the log entries cached in memory."),
+            queued_bytes: register.level(
+                "log_queued_bytes",
+                "Size of the log entries queued for writing to disk.",
+            ),
+            since_snapshot_bytes: register
+                .level("log_since_snapshot_bytes", "Size of the log since the last snapshot."),
+            appended_entries: register.counter("log_appended_entries", "Entries appended to the log."),
+            flushed_entries: register.counter("log_flushed_entries", "Log entries flushed to disk."),
+            synced_batches: register.counter("log_synced_batches", "Log batches written and fsynced."),
         }
     }
 

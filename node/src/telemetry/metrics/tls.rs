@@ -30,13 +30,13 @@ impl TlsMetrics {
             ends_at: register.levels(
                 "tls_certificate_end_timestamp_seconds",
                 ["port"],
-                "When the certificate ends that is shown at a port, as Unix time: `peer` (the operator is shown the same one), and \
+                "Expiry of the certificate served on a port, as Unix time: `peer` (also served to the operator), and \
                  `http` where clients use TLS.",
             ),
             starts_at: register.levels(
                 "tls_certificate_start_timestamp_seconds",
                 ["port"],
-                "Since when that certificate is valid, as Unix time.",
+                "Start of that certificate's validity (notBefore), as Unix time.",
             ),
             refused,
         }

@@ -16,7 +16,7 @@ impl WebhookMetrics {
         let attempts = register.counters(
             "webhook_attempts",
             ["result"],
-            "Attempts to deliver a webhook by result: delivered, refused-3xx, refused-4xx, refused-5xx, or a cause.",
+            "Webhook delivery attempts by result: delivered, refused-3xx, refused-4xx, refused-5xx, or a cause.",
         );
         attempts.expect(["delivered"]);
         Self {
@@ -31,7 +31,7 @@ impl WebhookMetrics {
             ),
             rotation_due: register.level(
                 "rotation_due_keys",
-                "Live values that are older than their schemas allow, by the last hourly look.",
+                "Live values that are overdue for rotation, as of the last hourly check.",
             ),
         }
     }

@@ -38,7 +38,7 @@ pub(super) struct WriteMetrics {
 
 impl WriteMetrics {
     pub(super) fn new(register: &mut Register) -> Self {
-        let faults = register.counters("proposal_faults", ["cause"], "Commands without a verdict, by cause.");
+        let faults = register.counters("proposal_faults", ["cause"], "Failed or timed-out writes, by cause.");
         for cause in CAUSES {
             faults.expect([cause]);
         }
@@ -47,27 +47,27 @@ impl WriteMetrics {
             proposals: register.counters(
                 "proposals",
                 ["command", "result"],
-                "Commands that callers of this node gave, by result: accepted, refused by a rule, or fault (no verdict).",
+                "Writes submitted to this node, by result: accepted, refused (by a rule) or fault (failed).",
             ),
             refusals: register.variants(
                 "proposal_refusals",
                 "rejection",
-                "Commands that the rules refused, by name of the rejection.",
+                "Writes rejected by a rule, by reason.",
             ),
             propose: register.latencies(
                 "propose_duration",
                 ["command"],
-                "Time from a command to its verdict, waiting for a leader and forwarding included.",
+                "Write latency, including waiting for a leader and forwarding.",
             ),
-            forward: register.latency("forward_duration", "Time that the leader took to answer a forwarded write."),
+            forward: register.latency("forward_duration", "Latency of writes forwarded to the leader."),
             commit: register.latency(
                 "raft_commit_duration",
-                "On the leader: time from offering an entry to the log until it is committed and apply begins.",
+                "On the leader: commit latency, from proposing an entry until apply begins.",
             ),
             apply: register.latencies(
                 "apply_duration",
                 ["command"],
-                "Time that the rules took for one committed command, on every node.",
+                "Time to apply one committed command, on every node.",
             ),
             batch: register.latency(
                 "apply_batch_duration",
@@ -78,8 +78,11 @@ impl WriteMetrics {
                 "action",
                 "Audit events that this node has applied since it started.",
             ),
-            in_flight: register.level("writes_in_flight", "Writes that wait for their commit now; at the limit new ones are refused."),
-            limit: register.level("writes_limit", "Writes that may wait for their commit at once."),
+            in_flight: register.level(
+                "writes_in_flight",
+                "Writes waiting to commit; at the limit new ones are rejected.",
+            ),
+            limit: register.level("writes_limit", "Maximum writes waiting to commit."),
         }
     }
 
