@@ -56,36 +56,36 @@ limits! {
     SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema; 262144 bytes at cluster version 1.";
     BODY = "body", 2 * 1024 * 1024, "bytes", "Largest body of a request; a value in base64 fits.";
     BODIES = "bodies", 16 * 1024 * 1024, "bytes", "Most bytes of all bodies over 4 KiB in flight, half of them for one principal if it is alone: 1/64 of `--memory-limit`. Others wait up to 10 seconds.";
-    BODY_TIME = "body-time", 30_000, "ms", "Longest time until the body of a request is complete.";
+    BODY_TIME = "body-time", 30_000, "ms", "Timeout for receiving a request body.";
     HEADER = "header", 16 * 1024, "bytes", "Largest header of a request, all lines together.";
     HEADER_LINES = "header-lines", 64, "lines", "Most header lines of a request.";
-    HEADER_TIME = "header-time", 30_000, "ms", "Longest time until the header of a request is complete; a connection without a request is closed after it, at the latest after twice as long.";
-    REQUEST_TIME = "request-time", 60_000, "ms", "Longest time for one request, its body and its answer.";
+    HEADER_TIME = "header-time", 30_000, "ms", "Timeout for receiving request headers. An idle connection is closed after one to two times this.";
+    REQUEST_TIME = "request-time", 60_000, "ms", "Request timeout, including the body and the response.";
     LEADER_WAIT = "leader-wait", 3_000, "ms", "How long a write or a linearizable read waits for a leader.";
     WRITE_TIME = "write-time", 10_000, "ms", "How long a write waits for its commit before its outcome is unknown.";
     INDEX_WAIT = "index-wait", 10_000, "ms", "How long a read with `consistency=index=N` waits for N.";
-    CONNECTIONS = "connections", 4_096, "connections", "Most open connections of a port, besides those that carry a watch (`--max-connections`). An address that is not a proxy may have as many as it leaves free, half if it is alone.";
-    REQUESTS = "requests", 2_048, "requests", "Most requests of a port at work at once, three quarters of them for one address if it is alone; and as many may wait for long, half of them for one address.";
-    STREAMS = "streams", 256, "requests", "Most requests at once on one connection (HTTP/2).";
+    CONNECTIONS = "connections", 4_096, "connections", "Most open connections per port, excluding those that carry a watch (`--max-connections`). An address that is not a proxy may have as many as it leaves free, half if it is alone.";
+    REQUESTS = "requests", 2_048, "requests", "Most concurrent requests per port, at most three quarters of them from one address. As many again may be in a long wait, half of them from one address.";
+    STREAMS = "streams", 256, "requests", "Most concurrent requests per connection (HTTP/2).";
     LONG_POLL = "long-poll", 60_000, "ms", "Longest `wait` of a read, on top of the time for one request.";
-    WATCHES = "watches", 16_384, "watches", "Most streams and waiting reads of a node at once (`--max-watches`).";
+    WATCHES = "watches", 16_384, "watches", "Most concurrent streams and long polls per node (`--max-watches`).";
     WATCHES_OF_ONE = "watches-of-one", WATCHES.value / 4 * 3, "watches", "Most of them for one principal: three quarters (`--max-watches-per-principal`).";
-    WATCH_VALUE = "watch-value", 64 * 1024, "bytes", "Largest value that a stream carries; larger ones are to be read.";
-    HEARTBEAT = "heartbeat", 15_000, "ms", "Longest time that a stream is silent.";
-    STANDSTILL = "standstill", 60_000, "ms", "Longest time that a client may take nothing of an answer, or less than 16 KiB of it where it has several at once (HTTP/2).";
-    WRITES = "writes", 4_096, "writes", "Most writes of a node waiting for their commit at once.";
+    WATCH_VALUE = "watch-value", 64 * 1024, "bytes", "Largest value that a stream carries; larger ones must be fetched separately.";
+    HEARTBEAT = "heartbeat", 15_000, "ms", "Heartbeat interval of an idle stream.";
+    STANDSTILL = "standstill", 60_000, "ms", "Timeout for a slow client that reads nothing of a response, or under 16 KiB of one of several concurrent responses (HTTP/2).";
+    WRITES = "writes", 4_096, "writes", "Most writes waiting to commit per node.";
     PAGE = "page", 1_000, "items", "Most items on a page.";
-    PAGE_DEFAULT = "page-default", 100, "items", "Items on a page when no limit is given.";
-    VIEW = "view", 10_000, "keys", "Most keys of an effective view that is not JSON, which does not come in pages.";
-    PROJECTION = "projection", 1024 * 1024, "bytes", "Most bytes of the files in one `ConfigMap`, as Kubernetes has it.";
+    PAGE_DEFAULT = "page-default", 100, "items", "Default page size.";
+    VIEW = "view", 10_000, "keys", "Most keys of an effective view in a format other than JSON; those are not paginated.";
+    PROJECTION = "projection", 1024 * 1024, "bytes", "Most bytes of the files in one `ConfigMap` (the Kubernetes limit).";
     VIEW_BYTES = "view-bytes", 4 * 1024 * 1024, "bytes", "Most bytes of values of such a view.";
     SPRING_NAMES = "spring-names", 32, "names", "Most applications, and most profiles, in one Spring request.";
     REQUESTS_LOOKED_AT = "requests-looked-at", 1_000, "requests",
-        "Most publish requests that are looked at for one page of their list.";
+        "Most publish requests scanned for one page of their list.";
     CURSOR = "cursor", 2_048, "bytes", "Longest cursor.";
-    AUDIT_WALK = "audit-walk", 10_000, "events", "Most audit events looked at for one page; it may be empty and have a cursor.";
-    AUDIT_VERIFY = "audit-verify", 100_000, "events", "Most audit events walked by one call of `audit:verify`.";
-    AUDIT_WALKS = "audit-walks", 4, "walks", "Exports and verifications of a node that read at once; others wait.";
+    AUDIT_WALK = "audit-walk", 10_000, "events", "Most audit events scanned for one page; it may be empty and have a cursor.";
+    AUDIT_VERIFY = "audit-verify", 100_000, "events", "Most audit events verified by one call of `audit:verify`.";
+    AUDIT_WALKS = "audit-walks", 4, "walks", "Concurrent audit exports and verifications per node; others wait.";
     AUDIT_LINE = "audit-line", 1024 * 1024, "bytes", "Longest line of an audit export that is verified.";
     IMPORT_FILE = "import-file", 2 * 1024 * 1024, "bytes", "Largest file that `kubectl confman import` or `POST /parse` reads.";
     IMPORT_DEPTH = "import-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of such a file.";
@@ -93,7 +93,7 @@ limits! {
     IMPORT_ALIASES = "import-aliases", 4 * 1024 * 1024, "bytes", "Most bytes that its YAML anchors and aliases copy; each value counts 32 besides its text.";
     PARSES = "parses", 2, "files", "Files that a node parses at once; others wait up to 3 seconds.";
     API_KEY = "api-key", 256, "bytes", "Longest API key.";
-    API_KEYS = "api-keys", 10_000, "keys", "Most API keys that a node takes from its files.";
+    API_KEYS = "api-keys", 10_000, "keys", "Most API keys that a node loads from files.";
     TOKEN = "token", 14 * 1024, "bytes", "Longest bearer token.";
     GROUPS = "groups", 200, "groups", "Most groups of a login.";
     LOGIN_FAILURES = "login-failures", 20, "failures",
@@ -107,7 +107,7 @@ limits! {
 /// # Panics
 /// Never: writing to a string does not fail.
 pub fn table() -> String {
-    let mut text = String::from("| Limit | Value | What it bounds |\n|---|---|---|\n");
+    let mut text = String::from("| Limit | Value | Description |\n|---|---|---|\n");
     for limit in ALL {
         let row = writeln!(
             text,

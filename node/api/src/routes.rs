@@ -164,7 +164,7 @@ routes! {
     EffectiveRoot: Public Get "/api/v1/effective", Known, "Reads all values of the root namespace", READ_VIEW,
         headers: VIEW_HEADERS, success: Success::ViewOrValue;
     Effective: Public Get "/api/v1/effective/{*path}", Known,
-        "Reads what a namespace sees, its own values and those it inherits: all of it, or one key", READ_VIEW,
+        "Reads the effective view of a namespace, its own and inherited values: all keys, or one", READ_VIEW,
         headers: VIEW_HEADERS, success: Success::ViewOrValue;
     History: Public Get "/api/v1/history/{*path}", Known,
         "Lists the versions of a key, newest first; of `KEY:diff`: what changed between two of them", READ_HISTORY,
@@ -177,7 +177,7 @@ routes! {
         success: Success::Json("a draft, or a page of drafts", &["DraftView", "DraftPage"]);
     WriteDraft: Public Put "/api/v1/drafts/{*path}", Known, "Writes the draft of a key", WRITE_VALUE,
         headers: IDEMPOTENT, body: Body::Value, success: Success::Json("the draft is written", &["DraftWrittenView"]);
-    DeleteDraft: Public Delete "/api/v1/drafts/{*path}", Known, "Throws the draft of a key away", NONE,
+    DeleteDraft: Public Delete "/api/v1/drafts/{*path}", Known, "Deletes the draft of a key", NONE,
         headers: IDEMPOTENT, success: Success::NoContent;
     ListPublishRequests: Public Get "/api/v1/publish-requests", Known,
         "Lists publish requests, the last submitted first; a page may have few items and not be the last", LIST_REQUESTS,
@@ -194,7 +194,7 @@ routes! {
         "Parses a configuration file into the changes of a change set, and stores nothing", PARSE,
         body: Body::File, success: Success::Json("its keys, or messages that say why it has none", &["ParsedView"]);
     RollBack: Public Post "/api/v1/rollback/{*path}", Known,
-        "Goes back to an earlier version: at once, or by a publish request where the namespace says so", NONE,
+        "Rolls back to an earlier version: immediately, or by a publish request if the namespace requires it", NONE,
         headers: IDEMPOTENT, body: Body::Json(&["RollbackBody"]),
         success: Success::Json("the new version", &["WrittenView"]), accepted: OPENS_REQUEST;
     AdminRollBack: Public Post "/api/v1/admin/rollback", Known,
@@ -240,7 +240,7 @@ routes! {
     Watch: Public Get "/api/v1/watch/{*path}", Known, "Streams the changes of a namespace, in log order", WATCH,
         headers: WATCH_HEADERS, success: Success::Events;
     VerifyAudit: Public Get "/api/v1/audit:verify", Known,
-        "Walks the chain of the audit trail on this node; for admins of the root namespace", VERIFY_AUDIT,
+        "Verifies the hash chain of the audit trail on this node; for admins of the root namespace", VERIFY_AUDIT,
         success: Success::Json("what the walk found", &["AuditVerifyView"]);
     IssueKey: Public Post "/api/v1/keys", Known, "Issues an API key and shows its text, once", NONE,
         body: Body::Json(&["IssueKeyBody"]),
@@ -248,24 +248,24 @@ routes! {
     ListKeys: Public Get "/api/v1/keys", Known,
         "Lists the API keys of the cluster whose admin the caller is; their hashes are never shown", PAGED,
         success: Success::Json("a page of API keys", &["ApiKeyPage"]);
-    RevokeKey: Public Delete "/api/v1/keys/{*name}", Known, "Ends an API key at once", NONE,
+    RevokeKey: Public Delete "/api/v1/keys/{*name}", Known, "Revokes an API key immediately", NONE,
         headers: IDEMPOTENT, success: Success::NoContent;
     ClusterStatus: Public Get "/api/v1/admin/status", Known,
-        "Tells how every member of the cluster does; for admins of the root namespace", NONE,
+        "Reports the status of every cluster member; for admins of the root namespace", NONE,
         success: Success::Json("the members", &["ClusterStatusView"]);
-    ReadIdentity: Public Get "/api/v1/admin/identity", Known, "Reads what can authenticate a person", READ_ONE;
+    ReadIdentity: Public Get "/api/v1/admin/identity", Known, "Reads the authentication settings", READ_ONE;
     WriteIdentity: Public Put "/api/v1/admin/identity", Known,
-        "Changes what can authenticate a person, which becomes a publish request", NONE,
+        "Changes the authentication settings through a publish request", NONE,
         headers: IDEMPOTENT, body: Body::Json(&[]), accepted: LOOSENS;
     ReadStampKeys: Public Get "/api/v1/admin/stamp-keys", Known, "Lists the keys that admission stamps with", READ_ONE,
         success: Success::Json("the keys", &["StampKeysView"]);
-    AddStampKey: Public Post "/api/v1/admin/stamp-keys", Known, "Adds a stamp key once another admin agrees", NONE,
+    AddStampKey: Public Post "/api/v1/admin/stamp-keys", Known, "Adds a stamp key once another admin approves", NONE,
         headers: IDEMPOTENT, body: Body::Json(&["StampKey"]),
         success: Success::Json("it was there already", &["StampKey"]), accepted: LOOSENS;
     ChangeMembership: Public Post "/api/v1/admin/membership", Known, "Adds or removes a member of the cluster", NONE,
         body: Body::Json(&["MembershipBody"]),
         success: Success::Json("what has become of the node", &["MembershipView"]);
-    TransferLeader: Public Post "/api/v1/admin/transfer-leader", Known, "Hands the leadership to another node", NONE,
+    TransferLeader: Public Post "/api/v1/admin/transfer-leader", Known, "Transfers leadership to another node", NONE,
         body: Body::Optional("TransferBody"), success: Success::Json("who leads", &["LeaderView"]);
     TakeSnapshot: Public Post "/api/v1/admin/snapshot", Known, "Takes a snapshot of the node that answers", NONE,
         success: Success::Json("the snapshot", &["SnapshotView"]);
@@ -273,7 +273,7 @@ routes! {
         success: Success::Json("the backup", &["BackupView"]);
     ListBackups: Public Get "/api/v1/admin/backups", Known, "Lists the complete backups of the cluster", NONE,
         success: Success::Json("the backups", &["BackupsView"]);
-    Whoami: Public Get "/api/v1/whoami", Known, "Tells who the caller is and which roles they have", NONE,
+    Whoami: Public Get "/api/v1/whoami", Known, "Returns the caller's identity and roles", NONE,
         success: Success::Json("the caller", &["WhoamiView"]);
     Spring: Public Get "/spring/{root}/{application}/{profiles}", Known,
         "Reads the property sources of a Spring application; in `root`, `-` is a slash and `--` a hyphen", NONE,
@@ -281,16 +281,16 @@ routes! {
     SpringLabelled: Public Get "/spring/{root}/{application}/{profiles}/{label}", Known,
         "The same, with the label `main` or `master`", NONE,
         success: Success::Json("the environment", &["SpringEnvironment"]);
-    OpenApi: Public Get "/api/v1/openapi.json", Open, "This description", NONE;
-    Health: Public Get "/health", Open, "Tells whether the process works; never depends on a quorum", NONE,
+    OpenApi: Public Get "/api/v1/openapi.json", Open, "Returns this OpenAPI document", NONE;
+    Health: Public Get "/health", Open, "Liveness probe; never depends on a quorum", NONE,
         success: Success::Json("it works", &["HealthView"]);
-    Ready: Public Get "/health/ready", Open, "Tells whether this node should be sent requests", READY,
+    Ready: Public Get "/health/ready", Open, "Readiness probe", READY,
         success: Success::Json("it works", &["HealthView"]);
     Metrics: Metrics Get "/metrics", Open, "Metrics in the text format of Prometheus", NONE;
     InternalStatus: Internal Get "/internal/v1/status", Courier, "How this node sees the cluster", NONE;
     Initialise: Internal Post "/internal/v1/initialise", Courier, "Bootstraps the cluster, once", NONE;
     ChangeMembers: Internal Post "/internal/v1/membership", Courier, "Adds or removes a member of the cluster", NONE;
-    MoveLeader: Internal Post "/internal/v1/transfer-leader", Courier, "Hands the leadership to another node", NONE;
+    MoveLeader: Internal Post "/internal/v1/transfer-leader", Courier, "Transfers leadership to another node", NONE;
     BeginBackup: Internal Post "/internal/v1/backup", Courier, "Begins to take a backup from this node", NONE;
     RegisterStampKey: Internal Post "/internal/v1/stamp-keys", Courier, "Adds a stamp key", NONE;
     RetireStampKey: Internal Post "/internal/v1/stamp-keys:retire", Courier, "Retires a stamp key", NONE;
