@@ -31,26 +31,26 @@ run: ## Start one local node with sample data, without Kubernetes (DATA_DIR=~/.l
 	--data-dir "$${DATA_DIR:-$${XDG_DATA_HOME:-$$HOME/.local/share}/confman/dev}"
 
 .PHONY: demo
-demo: prepare build ## Show the main job on a real Kubernetes with real pods, and leave it running (CLUSTER=local|kind|current)
+demo: prepare build ## Run the demo on Kubernetes with real pods, and leave it running (CLUSTER=local|kind|current)
 	@$(BINARIES)/demo up
 
 .PHONY: demo-shell
-demo-shell: ## Open a shell that knows what `make demo` has left running
+demo-shell: ## Open a shell with kubectl configured for the demo cluster
 	@$(BINARIES)/demo shell
 
 .PHONY: demo-down
-demo-down: ## Remove everything that `make demo` made
+demo-down: ## Remove everything that `make demo` created
 	@case $${CLUSTER:-local} in \
 	local) e2e/kube/cluster down --name confman-demo ;; \
 	*) $(MAKE) build && $(BINARIES)/demo down ;; \
 	esac
 
 .PHONY: test
-test: ## Run every test: units, storage, nodes over sockets, operator against a real API server, the story on real pods (VERIFY=1 adds make verify)
+test: ## Run the unit, integration and end-to-end tests (VERIFY=1 adds make verify)
 	@e2e/scripts/test
 
 .PHONY: test-long
-test-long: prepare build ## Run the long forms: tests named long_…, more simulation seeds, damaged volumes and generated requests
+test-long: prepare build ## Run the slow tests: those named long_…, more simulation seeds, corrupted volumes and generated requests
 	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_
 	@$(STEP) "doc tests" cargo test --workspace --locked --no-fail-fast --doc
 	@$(MAKE) rustdoc
@@ -59,12 +59,12 @@ test-long: prepare build ## Run the long forms: tests named long_…, more simul
 	@$(MAKE) schemathesis
 
 .PHONY: e2e
-e2e: prepare build ## Run only the story on real pods
+e2e: prepare build ## Run only the end-to-end test on real pods
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(STEP) "story on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
 
 .PHONY: lifecycle
-lifecycle: prepare build ## Upgrade from the last release, lose the leader, a volume, everything, and restore (real pods; builds that release once)
+lifecycle: prepare build ## Test an upgrade from the last release, failover, volume loss and restore (real pods; builds that release once)
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@released=$$(e2e/scripts/released); $(STEP) "the life of a cluster on real pods" env CONFMAN_RELEASED="$$released" \
 	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture
@@ -75,35 +75,35 @@ rollouts: prepare build ## Roll good and bad values out to real pods while the o
 	@$(STEP) "rollouts on real pods" cargo test --workspace --locked --test e2e -- rollouts:: --ignored --nocapture
 
 .PHONY: proofs
-proofs: prepare ## Play a million random workflows, or WORKFLOWS of them, and every order of six commands (release build)
+proofs: prepare ## Check a million random workflows (WORKFLOWS=) and every ordering of six commands (release build)
 	@$(STEP) "workflows, judged by their audit export" env CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \
 	e2e/scripts/release test --workspace --locked --release --test audit -- however_many_workflows --nocapture
 	@$(STEP) "every order of commands" env CONFMAN_MODEL_DEPTH=6 \
 	e2e/scripts/release test --workspace --locked --release --test core -- model:: --nocapture
 
 .PHONY: sim
-sim: prepare ## Simulate clusters whose members crash and whose networks fail (SEEDS=5000 from SEED=1; TRACE=1 prints what happens)
+sim: prepare ## Run the deterministic simulation with crashes and network faults (SEEDS=5000 from SEED=1; TRACE=1 prints events)
 	@$(STEP) "simulated clusters" env SEEDS=$${SEEDS:-5000} SEED=$${SEED:-1} $${TRACE:+TRACE=$$TRACE} \
 	cargo test --workspace --locked --test sim -- whatever_the_seed --nocapture
 
 .PHONY: schemathesis
-schemathesis: build ## Call a node with what its OpenAPI description allows, and with what it does not (EXAMPLES=25 for each operation)
+schemathesis: build ## Fuzz the HTTP API with valid and invalid requests from its OpenAPI document (EXAMPLES=25 per operation)
 	@$(STEP) "schemathesis" e2e/scripts/schemathesis
 
 .PHONY: chaos
-chaos: prepare build ## Kill, stop, cut off and unplug nodes under load, and judge what clients were told (SECONDS=300 SEED= NODES=3, as root)
+chaos: prepare build ## Kill, pause, partition and power off nodes under load, and check consistency (SECONDS=300 SEED= NODES=3, as root)
 	@$(STEP) "chaos" $(BINARIES)/chaos --seconds "$(or $(SECONDS),300)" --nodes "$(or $(NODES),3)" --pairs $(if $(SEED),--seed $(SEED))
 
 .PHONY: power-cuts
-power-cuts: prepare build ## Cut the power of one node and of all, again and again, and look for what was lost (CUTS=100 SEED=, as root)
+power-cuts: prepare build ## Simulate repeated power loss of one node and of all, and check for data loss (CUTS=100 SEED=, as root)
 	@$(STEP) "power cuts" $(BINARIES)/chaos --kinds power-cut-of-all,power-cut-of-leader --rounds "$$((($(or $(CUTS),100) + 1) / 2))" $(if $(SEED),--seed $(SEED))
 
 .PHONY: mistakes
-mistakes: prepare ## Apply each patch of e2e/mutations to a copy and require that the named tests fail (MISTAKE= SEED=; chaos needs root)
+mistakes: prepare ## Mutation testing: apply each patch of e2e/mutations to a copy and expect its tests to fail (MISTAKE= SEED=; chaos needs root)
 	@e2e/scripts/mutations run $(MISTAKE)
 
 .PHONY: failover
-failover: prepare build ## Measure how long nothing can be written when the leader dies, and when it hands over (TIMES=50 of each, as root)
+failover: prepare build ## Measure write downtime after a leader crash and a leadership transfer (TIMES=50 of each, as root)
 	@# Apart, or the pause after a kill would count for the handover just before it too.
 	@for kind in kill-leader handover; do \
 	$(STEP) "$$kind" $(BINARIES)/chaos --kinds $$kind --rounds "$(or $(TIMES),50)" $(if $(SEED),--seed $(SEED)); done
@@ -121,7 +121,7 @@ many-requests: prepare build ## Decide many PublishRequests at once; measure tim
 	cargo test --workspace --locked --test controllers -- --ignored --nocapture many_requests_at_once; done
 
 .PHONY: damage
-damage: prepare ## Flip a bit of a volume or cut a file short, again and again, and open it (FLIPS=10000 SEED=)
+damage: prepare ## Corrupt a volume with bit flips and truncated files, and check that it is detected (FLIPS=10000 SEED=)
 	@$(STEP) "damaged volumes" env FLIPS=$${FLIPS:-10000} SEED=$${SEED:-$$RANDOM$$RANDOM} \
 	cargo test --workspace --locked --test store -- flips:: --nocapture
 
@@ -142,11 +142,11 @@ upgrades: prepare ## Upgrade and roll back under load: from release 0.1.0, and t
 	@e2e/scripts/upgrades
 
 .PHONY: fuzz
-fuzz: prepare ## Feed everything that a node parses with what a fuzzer makes up (SECONDS=60 for each target, TARGETS="path body")
+fuzz: prepare ## Fuzz the parsers (SECONDS=60 per target, TARGETS="path body")
 	@$(STEP) "fuzz targets" node/fuzz/run "$(or $(SECONDS),60)" $(TARGETS)
 
 .PHONY: check
-check: lint ## The short loop: format, clippy and the unit tests
+check: lint ## Quick check: formatting, clippy and the unit tests
 	@$(STEP) "unit tests" cargo test --workspace --locked --quiet --lib --bins
 
 .PHONY: lint
@@ -173,26 +173,26 @@ rustdoc: prepare ## Build the Rust documentation, and fail on a broken link in a
 	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
 
 .PHONY: fix
-fix: prepare ## Rewrite what can be rewritten: format, clippy's suggestions, generated files
+fix: prepare ## Apply formatting and clippy's suggestions, and regenerate files
 	@$(STEP) "lints" cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged --quiet
 	@$(STEP) "format" cargo fmt --all
 	@$(STEP) "format the console" e2e/scripts/console format
 	@$(MAKE) generate
 
 .PHONY: generate
-generate: prepare ## Write the generated files again (every test named ...committed... holds one)
+generate: prepare ## Regenerate the generated files (each is checked by a test named ...committed...)
 	@$(STEP) "generated files" env CONFMAN_WRITE_GENERATED=1 INSTA_UPDATE=always cargo test --workspace --quiet committed
 	@$(STEP) "console" e2e/scripts/console build
 
 .PHONY: images
-images: prepare ## Write the images to install, without Docker, each with the list of what is in it (REGISTRY=localhost TAG=the version; release build)
+images: prepare ## Build the container images and their SBOMs, without Docker (REGISTRY=localhost TAG=the version; release build)
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin confman-operator
 	@$(STEP) "images" e2e/scripts/images "$(CARGO_TARGET_DIR)/release" target/images
 
 .PHONY: gitops
 # As e2e/kube is built, whose packages serve here too.
 gitops: export GOFLAGS += -gcflags=all=-dwarf=false
-gitops: prepare build ## Let Argo CD's own code and Flux's own controllers apply our objects, compare them and judge their health (as root)
+gitops: prepare build ## Test sync, diff and health checks with Argo CD's libraries and Flux's controllers (as root)
 	@$(STEP) "health for Argo CD and Flux" env CGO_ENABLED=0 go -C e2e/gitops test -trimpath -count=1 .
 	@$(STEP) "Flux's controllers" env CGO_ENABLED=0 go -C e2e/gitops/flux build -trimpath -ldflags "-s -w" -o "$(FLUX)/" tool
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
@@ -200,7 +200,7 @@ gitops: prepare build ## Let Argo CD's own code and Flux's own controllers apply
 	cargo test --workspace --locked --test e2e -- gitops:: --ignored --nocapture
 
 .PHONY: newest-kube
-newest-kube: prepare build ## Run what needs an API server on the newest Kubernetes that k8s-openapi knows (builds it: minutes)
+newest-kube: prepare build ## Run the API server tests on the newest Kubernetes that k8s-openapi supports (builds it: minutes)
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build newest
 	@$(NEWEST)/kube-apiserver --version
 	@$(STEP) "admission, controllers, charts" env KUBEBUILDER_ASSETS="$(NEWEST)" \
@@ -246,7 +246,7 @@ install-plugin: build ## Install `kubectl confman` with its completion for this 
 	@echo "installed to $(PREFIX)/bin, which must be in PATH; try: kubectl confman status"
 
 .PHONY: krew
-krew: build ## Pack the plugin for this machine as krew installs it
+krew: build ## Package the plugin for krew, for this platform
 	@e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/krew" krew
 
 .PHONY: dist
@@ -262,15 +262,15 @@ test-install: prepare build ## Install from archives, Cargo, Helm 3 and Helm 4, 
 	@$(STEP) "installations" e2e/scripts/test-install "$(BINARIES)/dist" $(METHODS)
 
 .PHONY: screens
-screens: prepare build ## Record the screens of docs/reference/kubectl-confman.md anew
+screens: prepare build ## Record the sample output in docs/reference/kubectl-confman.md again
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(STEP) "screens" env CONFMAN_WRITE_GENERATED=1 cargo test --workspace --locked --test plugin -- screens
 
 .PHONY: build
-build: ## Build every program
+build: ## Build all binaries
 	@e2e/scripts/prepare node
 	@$(STEP) "build" cargo build --workspace --locked
 
 .PHONY: prepare
-prepare: ## Install what this machine lacks (Debian as root), or say what to install
+prepare: ## Install missing build and test dependencies (Debian as root), or list them
 	@e2e/scripts/prepare
