@@ -65,7 +65,7 @@ impl Tasks {
         self.stop.cancel();
         self.tracker.close();
         if tokio::time::timeout(limit, self.tracker.wait()).await.is_err() {
-            tracing::warn!(tasks = self.tracker.len(), "tasks did not end in time");
+            tracing::warn!(tasks = self.tracker.len(), "tasks did not stop in time");
         }
     }
 }
@@ -101,7 +101,7 @@ impl Node {
             fault = self.fault.wait() => fault.to_string(),
             reason = stopped => reason,
         };
-        tracing::error!(reason, "the node cannot go on");
+        tracing::error!(reason, "the node cannot continue");
         reason
     }
 

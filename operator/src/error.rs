@@ -123,7 +123,7 @@ fn answer_of_kubernetes<'a>(error: &'a (dyn std::error::Error + 'static)) -> Opt
 #[derive(Debug, thiserror::Error)]
 pub enum CourierError {
     /// The Secret cannot be read.
-    #[error("read the courier's Secret")]
+    #[error("read the Secret with the operator's client certificate")]
     Read(#[source] Box<kube::Error>),
     /// The Secret does not exist (yet), or lacks an entry.
     #[error("Secret {0} with the operator's client certificate is missing or incomplete")]

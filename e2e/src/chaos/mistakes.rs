@@ -29,7 +29,7 @@ const PLANTED: [Planted; 5] = [
     Planted {
         name: "acknowledged-before-sync",
         kinds: &[Kind::PowerCutOfAll],
-        shown: Shown::Refusal("a part of the log is gone"),
+        shown: Shown::Refusal("part of the Raft log is missing"),
     },
     Planted {
         name: "applied-outside-the-batch",

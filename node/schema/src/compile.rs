@@ -280,7 +280,7 @@ fn refused(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, synta
     let is_older_draft = (pointer.ends_with("/items") && error.instance().is_array())
         || (pointer.contains("/exclusiveM") && error.instance().is_boolean());
     let advice = if is_older_draft {
-        "; if this is of an older draft, name that in $schema"
+        "; if the schema uses an older draft, set $schema"
     } else {
         ""
     };
@@ -329,7 +329,7 @@ fn compile_pattern(pattern: &str, pointer: &str, syntax: Syntax) -> Result<Valid
     options(syntax).build(&json!({ "pattern": pattern })).map_err(|_| {
         let (pattern, why) = (
             shortened(pattern),
-            "it is not one, or too large when compiled".to_owned(),
+            "it is invalid, or too large when compiled".to_owned(),
         );
         SchemaError::new(pointer, Defect::Pattern { pattern, why })
     })
@@ -350,11 +350,11 @@ fn key_parts(
         }
         patterns += subschema.name_patterns().count();
         if patterns > MAX_PATTERNS {
-            let what = "patternProperties beside the keywords of Confman";
+            let what = "patternProperties next to x-confman keywords";
             return Err(SchemaError::too_many(&subschema.pointer, what, MAX_PATTERNS));
         }
         if parts.len() == MAX_SUBSCHEMAS {
-            let what = "subschemas that give keys the keywords of Confman";
+            let what = "subschemas that apply x-confman keywords to keys";
             return Err(SchemaError::too_many(&subschema.pointer, what, MAX_SUBSCHEMAS));
         }
         let mut part = KeyPart {

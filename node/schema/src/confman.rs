@@ -47,7 +47,7 @@ pub(super) fn read_rules(members: &Map<String, Value>, pointer: &str) -> Result<
                 let advice = value.as_str().filter(|advice| is_description(advice));
                 rules.deprecated = Some(
                     advice
-                        .ok_or_else(|| shape("a text of 1 to 1024 bytes that says what to use instead"))?
+                        .ok_or_else(|| shape("a string of 1 to 1024 bytes that says what to use instead"))?
                         .to_owned(),
                 );
             }

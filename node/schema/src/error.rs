@@ -49,7 +49,7 @@ pub enum Defect {
     #[error("$schema must name draft 4, 6, 7, 2019-09 or 2020-12 of json-schema.org, or be left out for 2020-12")]
     Dialect,
     /// A keyword that begins like ours and is none of ours.
-    #[error("unknown keyword {0:?}; the keywords of Confman are {KEYWORDS}")]
+    #[error("unknown keyword {0:?}; the supported keywords are {KEYWORDS}")]
     UnknownKeyword(String),
     /// The value of a keyword is of the wrong shape.
     #[error("{keyword} must be {wanted}")]
@@ -84,7 +84,7 @@ pub enum Defect {
         why: &'static str,
     },
     /// Subschemas that apply to the same value in a circle.
-    #[error("applies itself to the same value again and again: a recursive schema must go through properties or items")]
+    #[error("recurses infinitely on the same value: a recursive schema must go through properties or items")]
     Endless,
     /// A regular expression that is no linear one.
     #[error("the regular expression {pattern:?} is refused (no look-around, no back-references): {why}")]

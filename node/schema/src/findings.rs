@@ -58,7 +58,7 @@ fn find_within(
 ) -> Result<Findings, &'static str> {
     let (validator, root) = (schema.validator(), Part::root(object.json()));
     let is_valid = budget.run(|| validator.is_valid(root)).map_err(|Exhausted| {
-        "the values are too large for this schema to judge; long texts under counted repetitions such as {900} cost most"
+        "the values are too large to validate against this schema; long strings under repetitions like {900} cost most"
     })?;
     if is_valid {
         return Ok(Findings::None);
@@ -74,7 +74,7 @@ fn find_within(
         }
         found
     });
-    let found = found.map_err(|Exhausted| "the schema is broken, and the values are too large to list where")?;
+    let found = found.map_err(|Exhausted| "the values violate the schema, and are too large to list the violations")?;
     Ok(if found.is_empty() {
         Findings::None
     } else {
@@ -116,7 +116,7 @@ fn translate(
             let fault = |name: &String| {
                 (
                     join(pointer, name),
-                    "is not a property that the schema knows".to_owned(),
+                    "is not a property that the schema allows".to_owned(),
                 )
             };
             names.iter().map(fault).collect()

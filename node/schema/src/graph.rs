@@ -38,7 +38,7 @@ pub(super) fn order(survey: &Survey<'_>) -> Result<Order, SchemaError> {
         for &applier in &appliers[done] {
             chain[applier] = chain[applier].max(chain[done] + 1);
             if chain[applier] > MAX_CHAIN {
-                let what = "subschemas in a chain that judges the same value";
+                let what = "subschemas in a chain that validates the same value";
                 let pointer = survey.subschemas[applier].pointer.as_str();
                 return Err(SchemaError::too_many(pointer, what, MAX_CHAIN));
             }
@@ -118,19 +118,19 @@ impl Role {
             Self::Key => None,
             Self::Ignored => Some((
                 |_| true,
-                "would be ignored: it stands below a keyword that this draft does not have, or ignores beside $ref",
+                "would be ignored: it is under a keyword that this draft does not have, or ignores next to $ref",
             )),
             Self::Namespace | Self::NamespaceSometimes => Some((
                 |_| true,
-                "stands at the namespace: it must stand at a key, below properties",
+                "is at the schema's root: it must be on a key, under properties",
             )),
             Self::KeySometimes => Some((
                 but_choices,
-                "stands under a condition (anyOf, oneOf, not, if, dependencies, dependentSchemas, unevaluatedProperties): it must hold always",
+                "is under a condition (anyOf, oneOf, not, if, dependencies, dependentSchemas, unevaluatedProperties): it must apply unconditionally",
             )),
             Self::Inside => Some((
                 but_choices,
-                "stands inside the value of a key: it must stand at the key itself, because a key is governed as a whole",
+                "is inside the value of a key: it must be on the key itself, because a key is governed as a whole",
             )),
         }
     }
@@ -148,7 +148,7 @@ pub(super) fn check_places(survey: &Survey<'_>) -> Result<(), SchemaError> {
         // The other keywords of ours are not the validator's, and hold beside `$ref` in every draft.
         let beside_reference: Option<Refusal> = subschema.is_bare_reference().then_some((
             |name| name == confman::ALLOWED_VALUES,
-            "would be ignored beside $ref in this draft: put the $ref in allOf",
+            "would be ignored next to $ref in this draft: put the $ref in allOf",
         ));
         for (wanted, why) in role.refuses().into_iter().chain(beside_reference) {
             if let Some(keyword) = subschema

@@ -330,8 +330,8 @@ impl<'a> Survey<'a> {
         index: usize,
         reference: &str,
     ) -> Result<Result<usize, &'static str>, SchemaError> {
-        const NOWHERE: &str = "leads to no schema";
-        const OUTSIDE: &str = "leads out of the document, and nothing is fetched: store that schema and refer to it as \
+        const NOWHERE: &str = "does not resolve to a schema";
+        const OUTSIDE: &str = "points outside the document, and nothing is fetched: store that schema and refer to it as \
              confman:/PATH?revision=N";
         if reference.is_empty() {
             return Ok(Err("is empty; \"#\" is the whole schema"));
@@ -373,7 +373,7 @@ impl<'a> Survey<'a> {
         let entered = self.by_address.keys().map(|(address, _)| *address).collect();
         for (pointer, value) in &self.skipped {
             if let Some((rest, keyword)) = find_ours(value, &entered) {
-                let why = "stands below a keyword that JSON Schema does not know, so it would be ignored";
+                let why = "is under a keyword that JSON Schema does not define, so it would be ignored";
                 let keyword = shortened(keyword);
                 return Err(SchemaError::new(
                     format!("{pointer}{rest}"),

@@ -126,7 +126,7 @@ impl ServiceAccounts {
             return;
         }
         let url = found.as_ref().map(|issuer| issuer.url.as_str());
-        tracing::info!(url, "tokens of service accounts have another issuer, or other keys");
+        tracing::info!(url, "the ServiceAccount token issuer or its keys changed");
         self.issuer.store(found.map(Arc::new));
     }
 }

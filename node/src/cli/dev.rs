@@ -56,7 +56,7 @@ const PEOPLE: &str = include_str!("dev/people.txt").trim_ascii_end();
 /// Runs until Ctrl-C; a temporary folder goes away with it.
 pub fn run(args: DevArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.log.log_format)?;
-    let temporary = tempfile::tempdir().context("no temporary folder")?;
+    let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
     let folder = args.data_dir.unwrap_or_else(|| temporary.path().to_owned());
     crate::cli::run::block_on(serve(&folder, args.port, args.samples, args.webhooks.options(true)))
 }

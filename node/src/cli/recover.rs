@@ -161,7 +161,7 @@ fn begin_anew(args: &RecoverArgs) -> anyhow::Result<()> {
     }
     writeln!(
         std::io::stdout(),
-        "this node begins anew; what it had of cluster {lost} is in before-recovery-{lost}"
+        "this node starts empty; its data of cluster {lost} is in before-recovery-{lost}"
     )?;
     Ok(())
 }

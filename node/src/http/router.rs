@@ -106,7 +106,7 @@ fn took_too_long(route: &Route) -> Problem {
         // Its body has a shorter time, so it was there: what it asks for may have been done, or goes on.
         Method::Put | Method::Patch | Method::Delete | Method::Post => Problem::new(
             ProblemType::OutcomeUnknown,
-            "the request took too long; what it asks for may have happened, or go on",
+            "the request timed out; it may have taken effect, or still do so",
         ),
     }
 }
@@ -324,6 +324,6 @@ fn check_header(headers: &HeaderMap) -> Result<(), Problem> {
 }
 
 fn crowded(connection: &Connection) -> Problem {
-    let detail = "the node has no place left for a connection from your address; nothing was done";
+    let detail = "the node is at its connection limit for your address; nothing was done";
     Problem::new(ProblemType::Overloaded, detail).limit(connection.limit().text())
 }

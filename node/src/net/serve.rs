@@ -216,7 +216,7 @@ async fn secured(
             metrics.tls_refused(port, refusal(&error));
             tracing::warn!(port, remote = %client.remote.0, %error, "handshake refused");
         }
-        Err(_) => tracing::debug!(remote = %client.remote.0, "handshake took too long"),
+        Err(_) => tracing::debug!(remote = %client.remote.0, "TLS handshake timed out"),
     }
 }
 

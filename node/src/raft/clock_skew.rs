@@ -96,7 +96,7 @@ impl Clock {
         if was_right {
             tracing::error!(
                 seconds = error.as_secs(),
-                "the clock of this node is ahead of those of the others: it does not lead until the clock is corrected"
+                "clock skew: this node's clock is ahead of the others; it does not lead until the clock is corrected"
             );
         }
         Err(others

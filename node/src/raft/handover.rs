@@ -39,7 +39,7 @@ pub async fn hand_over(raft: &Raft, may: impl Fn(NodeId) -> bool) -> Option<Node
 
 /// Hands the leadership of this node over to the voter `successor`.
 pub async fn hand_over_to(raft: &Raft, successor: NodeId) -> Option<NodeId> {
-    tracing::info!(successor, "handing the leadership over");
+    tracing::info!(successor, "transferring leadership");
     let give_up = Instant::now() + WATCHDOG;
     loop {
         if let Err(error) = raft.trigger().transfer_leader(successor).await {
@@ -47,20 +47,20 @@ pub async fn hand_over_to(raft: &Raft, successor: NodeId) -> Option<NodeId> {
             return None;
         }
         if let Some(leader) = another_leader(raft, ASK_AGAIN).await {
-            tracing::info!(leader, "the leadership is handed over");
+            tracing::info!(leader, "leadership was transferred");
             return Some(leader);
         }
         // The successor asks for votes once. If its question overtook ours, the others still held to their leader.
         let still_leads = raft.metrics().borrow_watched().state.is_leader();
         if Instant::now() >= give_up {
-            tracing::warn!("no other leader in time");
+            tracing::warn!("leadership transfer timed out");
             return None;
         }
         if !still_leads {
             // An election is going on, and nobody but the others can end it.
             let left = give_up.saturating_duration_since(Instant::now());
             let leader = another_leader(raft, left).await;
-            return leader.inspect(|leader| tracing::info!(leader, "the leadership is handed over"));
+            return leader.inspect(|leader| tracing::info!(leader, "leadership was transferred"));
         }
     }
 }
@@ -78,7 +78,7 @@ pub async fn when_disk_hangs(raft: Raft, stats: StoreStats, stop: CancellationTo
     while stop.run_until_cancelled(tokio::time::sleep(RECENTLY)).await.is_some() {
         let is_behind = is_disk_behind(&stats);
         if is_behind && was_behind {
-            tracing::error!("the disk of this node does not complete writes");
+            tracing::error!("the disk of this node is stalled");
             hand_over(&raft, |_| true).await;
         }
         was_behind = is_behind;

@@ -30,7 +30,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 #[derive(Debug, thiserror::Error)]
 #[error(
     "the member at {member} knows that this node had the log up to index {known}, but its log ends at {own}: the volume was \
-     restored from an old copy, or has lost what was written to it. A member that forgot may not vote. Empty the data \
+     restored from an old copy, or has lost what was written to it. It must not vote after data loss. Empty the data \
      directory, so that this node joins as a new member"
 )]
 pub struct Forgotten {
@@ -139,7 +139,7 @@ impl OwnMemory {
                     Ok(true) => break,
                     Ok(false) => tokio::time::sleep(PAUSE).await,
                     Err(forgotten) => {
-                        tracing::error!(%forgotten, "this node cannot go on");
+                        tracing::error!(%forgotten, "this node cannot continue");
                         // It has stopped already if this fails.
                         let _ = raft.shutdown().await;
                         return;

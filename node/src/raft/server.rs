@@ -120,7 +120,7 @@ impl Peer for PeerService {
         // It would fill the volume to the last byte, at each try.
         if needed > free {
             return Err(Status::failed_precondition(format!(
-                "it needs {needed} bytes for the snapshot beside its old state, and {free} are free: give it a larger volume, or an empty one"
+                "it needs {needed} bytes for the snapshot in addition to its old state, and {free} are free: give it a larger volume, or an empty one"
             )));
         }
         Ok(Response::new(Frame::of(&SnapshotFilesThere { numbers })))

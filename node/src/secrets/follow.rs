@@ -64,7 +64,7 @@ impl Secrets {
         let current = keys.current.clone();
         self.keys.store(Some(Arc::new(keys)));
         if before.as_ref() != Some(&current) {
-            tracing::info!(key = current, "another key seals secrets");
+            tracing::info!(key = current, "the encryption key for secret values has changed");
         }
     }
 }
@@ -84,7 +84,7 @@ impl Keys {
 fn tell(error: &str) {
     tracing::error!(
         error,
-        "the sealing keys cannot be used; those that were read before stay in use"
+        "cannot load the encryption keys (sealing keys); the previous ones stay in use"
     );
 }
 

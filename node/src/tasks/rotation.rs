@@ -109,7 +109,10 @@ impl Rotation {
 
     async fn turn(&self, proposer: &Proposer, leads: bool) {
         if let Err(error) = self.look(now()).await {
-            tracing::error!(error = with_causes(&error), "what is due for rotation is not known");
+            tracing::error!(
+                error = with_causes(&error),
+                "cannot check which keys are due for rotation"
+            );
         } else if leads {
             self.note(proposer).await;
         }
@@ -192,13 +195,16 @@ impl Rotation {
         let news = match news {
             Ok(Ok(news)) => news,
             Ok(Err(error)) => {
-                return tracing::error!(error = with_causes(&error), "what is due for rotation cannot be told");
+                return tracing::error!(
+                    error = with_causes(&error),
+                    "cannot report the keys that are due for rotation"
+                );
             }
             Err(_) => return,
         };
         for command in news {
             if let Err(error) = proposer.propose_here(Command::NoteRotation(command)).await {
-                tracing::info!(%error, "what is due for rotation is told later");
+                tracing::info!(%error, "reporting the keys that are due for rotation is postponed");
                 return;
             }
         }

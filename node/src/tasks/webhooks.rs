@@ -198,7 +198,7 @@ impl Service {
                 tracing::warn!(
                     delivery = delivery.id,
                     error = with_causes(&error),
-                    "a webhook attempt is not recorded; it is made again"
+                    "cannot record a webhook attempt; it will be retried"
                 );
                 false
             }
@@ -248,7 +248,7 @@ fn note(ended: Result<(Id, bool), JoinError>, targets: &mut HashMap<Id, Target>,
     let (id, went_well) = match ended {
         Ok(ended) => ended,
         Err(error) => {
-            tracing::error!(%error, "a webhook attempt ended in a fault");
+            tracing::error!(%error, "a webhook attempt failed with an internal error");
             (error.id(), false)
         }
     };

@@ -55,7 +55,7 @@ pub fn init(format: Option<LogFormat>) -> anyhow::Result<()> {
 fn filter(asked: &str) -> anyhow::Result<EnvFilter> {
     let asked = if asked.is_empty() { "info" } else { asked };
     EnvFilter::try_new(format!("{UNLESS_NAMED},{asked}")).with_context(|| {
-        format!("{VARIABLE} is {asked:?}, which cannot be understood: say info, or warn,confman_node=debug")
+        format!("{VARIABLE} is {asked:?}, which is not a valid log filter: use info, or warn,confman_node=debug")
     })
 }
 

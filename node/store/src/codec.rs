@@ -141,7 +141,7 @@ pub enum CodecError {
     },
     /// Written by a binary with another envelope.
     #[error(
-        "the record has envelope format {found}, this program reads format {FORMAT}; start the version of the program that \
+        "the record has envelope format {found}, this binary supports format {FORMAT}; run the Confman version that \
          wrote it, or a newer one"
     )]
     UnknownFormat {
@@ -156,7 +156,7 @@ pub enum CodecError {
     },
     /// Another kind than expected: a newer binary wrote it, or it is in the wrong place.
     #[error(
-        "the record is of kind {found}, expected {expected:?}; if a newer version of the program wrote it, start that one"
+        "the record is of kind {found}, expected {expected:?}; if a newer Confman version wrote it, run that version"
     )]
     UnknownKind {
         /// The kind found.
@@ -166,8 +166,8 @@ pub enum CodecError {
     },
     /// The record is for a newer cluster version.
     #[error(
-        "the {kind:?} record needs cluster version {needed}, and this program supports {SUPPORTED_CLUSTER_VERSION}: the \
-         cluster was upgraded, and no member can go back. Start the version of the program that the other members run"
+        "the {kind:?} record needs cluster version {needed}, and this binary supports {SUPPORTED_CLUSTER_VERSION}: the \
+         cluster was upgraded, and members cannot be downgraded. Run the same Confman version as the other members"
     )]
     NewerClusterVersion {
         /// The kind.
@@ -176,7 +176,7 @@ pub enum CodecError {
         needed: u16,
     },
     /// A variant or command number that this binary does not know.
-    #[error("{what} {found} is not known to this program; start the version of the program that the other members run")]
+    #[error("{what} {found} is unknown to this binary; run the same Confman version as the other members")]
     UnknownVariant {
         /// What was to be read.
         what: &'static str,

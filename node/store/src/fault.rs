@@ -57,7 +57,7 @@ impl FaultHandle {
             step,
             detail: detail.to_string().into(),
         };
-        tracing::error!(step, detail = &*fault.detail, "storage fault; the process must end");
+        tracing::error!(step, detail = &*fault.detail, "storage fault; the process must exit");
         let mut standing = fault.clone();
         self.sender.send_if_modified(|current| {
             standing = current.get_or_insert(fault).clone();

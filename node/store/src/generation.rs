@@ -96,7 +96,7 @@ pub enum GenerationError {
     Write(#[source] rocksdb::Error),
     /// Another format.
     #[error(
-        "the state has format {found}, this program reads format {}; start the version of the program that wrote it",
+        "the state has format {found}, this binary supports format {}; run the Confman version that wrote it",
         keys::FORMAT
     )]
     Format {

@@ -57,7 +57,7 @@ pub enum IdentityError {
         path: PathBuf,
     },
     /// No random number.
-    #[error("failed to draw a random node id: {0}")]
+    #[error("failed to generate a random node id: {0}")]
     Random(getrandom::Error),
     /// The node belongs to another cluster.
     #[error("this node belongs to cluster {own} and cannot join {other}; empty its data directory first")]

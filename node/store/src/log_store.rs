@@ -94,7 +94,7 @@ pub enum OpenLogError {
     Log(#[from] LogError),
     /// It has forgotten something.
     #[error(
-        "{complaint}: a part of the log is gone, and a member that forgot may not vote. Put the missing files back, or \
+        "{complaint}: part of the Raft log is missing, so this node must not vote. Restore the missing files, or \
          empty the data directory, so that this node joins as a new member"
     )]
     BehindFloor {
@@ -236,7 +236,7 @@ impl LogStore {
         for entry in entries {
             let index = entry.log_id.index;
             if expected.is_some_and(|expected| expected != index) {
-                let detail = format!("entry {index} does not follow the log, which goes on at {expected:?}");
+                let detail = format!("entry {index} does not follow the log, which continues at {expected:?}");
                 return Err(io::Error::new(io::ErrorKind::InvalidInput, detail));
             }
             expected = Some(index + 1);

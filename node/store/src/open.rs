@@ -51,7 +51,7 @@ pub enum OpenError {
     Identity(#[from] IdentityError),
     /// The durability floor.
     #[error(
-        "failed to read {}, which says what this node has acknowledged; if a newer version of the program wrote it, start \
+        "failed to read {}, which records what this node has acknowledged; if a newer Confman version wrote it, run \
          that one; if it is damaged, restore it, or empty the data directory, so that this node joins as a new member",
         path.display()
     )]
@@ -82,7 +82,7 @@ pub enum OpenError {
     Match(#[source] io::Error),
     /// The state ends before the log begins.
     #[error(
-        "the state of this node ends at {applied}, but its log was purged up to {purged}: what lies between is gone; \
+        "the state of this node ends at {applied}, but its log was purged up to {purged}: the entries in between are missing; \
          empty the data directory, so that this node joins as a new member"
     )]
     StateBehindLog {

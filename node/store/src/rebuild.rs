@@ -89,7 +89,7 @@ pub enum RebuildError {
     #[error("failed to write the log")]
     Log(#[source] io::Error),
     /// The wanted entry is not there.
-    #[error("log index {wanted} cannot be restored: what is left begins at {first} and ends at {last}")]
+    #[error("log index {wanted} cannot be restored: the available log begins at {first} and ends at {last}")]
     OutOfReach {
         /// The wanted entry.
         wanted: u64,

@@ -35,7 +35,7 @@ impl Default for ReplicaHash {
 /// This replica has come to something else than a majority.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "this node has come to another state than the majority of the members: its hash of the entries up to index {index} is \
+    "this replica has diverged from the majority of the members: its hash of the entries up to index {index} is \
      {own}, theirs {agreed}. Its state cannot be trusted. Empty the data directory, so that this node joins as a new member"
 )]
 pub(super) struct Diverged {

@@ -79,7 +79,7 @@ async fn a_replica_with_another_state_stops_and_the_others_go_on() {
     cluster.start_node(victim);
     assert_eq!(cluster.process(victim).end().await.code(), Some(FAULT));
     let log = cluster.log(victim);
-    assert!(log.contains("has come to another state than the majority"), "{log}");
+    assert!(log.contains("has diverged from the majority"), "{log}");
     assert!(log.contains("joins as a new member"), "it says what to do: {log}");
 
     // Nor does it come back as it is.

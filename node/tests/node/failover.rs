@@ -67,7 +67,7 @@ async fn a_leader_that_is_told_to_stop_hands_over_first() {
     publish(&cluster, &follower, "request-0", "size", "\"large\"").await;
     assert_stops_at_once(&mut cluster, leader).await;
     let log = cluster.log(leader);
-    assert!(log.contains("the leadership is handed over"), "{log}");
+    assert!(log.contains("leadership was transferred"), "{log}");
     cluster.kill(leader);
     // A handover leaves no gap that a write could not wait out.
     let courier = cluster.courier(cluster.running_nodes().next().expect("two nodes run"));
@@ -93,7 +93,7 @@ async fn assert_stops_at_once(cluster: &mut Cluster, node: u8) {
     assert_eq!(status.code(), Some(0));
     let log = cluster.log(node);
     assert!(
-        !log.contains("did not end in time"),
+        !log.contains("did not stop in time"),
         "everything stops when it is told to: {log}"
     );
 }

@@ -53,7 +53,11 @@ async fn a_large_draft_7_file_with_a_byte_order_mark_is_stored_and_referred_to_b
         }
     }
     let dangling = ada.put("/schemas/db", port("/definitions/none")).await;
-    assert!(dangling.text.contains("leads to no schema"), "{}", dangling.text);
+    assert!(
+        dangling.text.contains("does not resolve to a schema"),
+        "{}",
+        dangling.text
+    );
 
     // Nor through a schema that she may read.
     ada.put("/schemas/db", port("/definitions/port"))

@@ -125,7 +125,9 @@ async fn the_next_sealing_key_is_taken_up_while_the_node_runs() {
     let old = std::fs::read_to_string(&file).expect("the keys are there");
     let next = "next:HxwdGhsYGRYXFBUSExAREA8ODQwLCgkIBwYFBAMCAQA=\n";
     std::fs::write(&file, format!("{next}{old}")).expect("the keys can be written");
-    tree.cluster.wait_logged(0, "another key seals secrets").await;
+    tree.cluster
+        .wait_logged(0, "the encryption key for secret values has changed")
+        .await;
     // After a kill, a stale read may precede the replay of the last write.
     let path = "/config/vault/token?consistency=linearizable";
     let token = async |tree: &Tree| tree.get(path, "text/plain").await.text;

@@ -66,7 +66,7 @@ async fn expect_replicas_to_agree(cluster: &Cluster) {
         .await;
         let log = cluster.log(node);
         assert!(
-            !log.contains("replicas have diverged") && !log.contains("another state"),
+            !log.contains("replicas have diverged") && !log.contains("has diverged"),
             "{log}"
         );
     }
@@ -185,9 +185,9 @@ async fn a_cluster_is_upgraded_under_load_and_goes_back_until_its_version_is_rai
     let said = cluster.log(2).len();
     cluster.start_node(2);
     let refused = refusal(&mut cluster, 2, said).await;
-    assert!(refused.contains("no member can go back"), "{refused}");
+    assert!(refused.contains("members cannot be downgraded"), "{refused}");
     assert!(
-        refused.contains("Start the version of the program that the other members run"),
+        refused.contains("Run the same Confman version as the other members"),
         "it says what to do: {refused}"
     );
     std::fs::remove_dir_all(cluster.path("data-2")).expect("the folder was there");

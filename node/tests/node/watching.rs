@@ -323,7 +323,7 @@ async fn a_node_that_is_told_to_stop_ends_its_streams_and_waiting_reads_at_once(
     stream.assert_closed("stopping").await;
     assert_eq!(waiting.await.expect("it ends").expect("an answer").status, 304);
     let log = cluster.log(0);
-    assert!(!log.contains("did not end in time"), "{log}");
+    assert!(!log.contains("did not stop in time"), "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

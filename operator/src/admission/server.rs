@@ -89,7 +89,7 @@ pub async fn serve(
         .await
         .is_err()
     {
-        tracing::warn!("some connections did not end in time");
+        tracing::warn!("some connections did not close in time");
     }
 }
 
@@ -124,7 +124,7 @@ async fn accept(
                     connection(stream, router.layer(Extension(may_review)), closing, LIMITS).await;
                 }
                 Ok(Err(error)) => tracing::debug!(%error, "a handshake failed"),
-                Err(_) => tracing::debug!("a handshake took too long"),
+                Err(_) => tracing::debug!("a TLS handshake timed out"),
             }
             drop(permit);
         });

@@ -152,7 +152,7 @@ async fn ensure_keys(client: &Client, namespace: &str) -> anyhow::Result<Keys> {
         // Of two replicas one writes, and the other takes what that one has made.
         return Keys::parse(&api.get(NAME).await?.data.unwrap_or_default());
     }
-    tracing::info!("a stamp key is made, or one has ended");
+    tracing::info!("a stamp key was created or has expired");
     Ok(renewed)
 }
 

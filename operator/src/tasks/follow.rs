@@ -98,7 +98,7 @@ async fn follow_config_maps(namespace: &str, known: &Stores, bells: &Bells, clie
         let map = match map {
             Ok(map) => map,
             Err(error) => {
-                tracing::debug!(%error, namespace, "ConfigMaps cannot be watched now");
+                tracing::debug!(%error, namespace, "cannot watch ConfigMaps");
                 continue;
             }
         };

@@ -29,7 +29,7 @@ pub fn init() -> anyhow::Result<()> {
 fn filter(asked: &str) -> anyhow::Result<EnvFilter> {
     let asked = if asked.is_empty() { "info" } else { asked };
     EnvFilter::try_new(format!("{UNLESS_NAMED},{asked}")).with_context(|| {
-        format!("{VARIABLE} is {asked:?}, which cannot be understood: say info, or warn,confman_operator=debug")
+        format!("{VARIABLE} is {asked:?}, which is not a valid log filter: use info, or warn,confman_operator=debug")
     })
 }
 

@@ -51,7 +51,7 @@ async fn serve_all(
     let service = router.into_make_service_with_connect_info::<SocketAddr>();
     let served = axum::serve(listener, service).with_graceful_shutdown(stop.cancelled_owned());
     if let Err(error) = served.await {
-        tracing::error!(%error, "the port for probes and metrics failed");
+        tracing::error!(%error, "the server for health probes and metrics failed");
     }
 }
 

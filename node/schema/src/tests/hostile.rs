@@ -38,23 +38,23 @@ const REFUSED: &str = r##"
 { | top | not valid JSON
 [] | top | must be an object, true or false
 {"type":"object","type":"string"} | top | "type" appears twice
-{"$ref":"https://example.com/a.json"} | /$ref | leads out of the document
+{"$ref":"https://example.com/a.json"} | /$ref | points outside the document
 {"$ref":"file:///etc/passwd"} | /$ref | nothing is fetched
-{"$ref":"other.json#/a"} | /$ref | leads out of the document
-{"$id":"https://example.com/a","$ref":"https://example.com/a"} | top | again and again
+{"$ref":"other.json#/a"} | /$ref | points outside the document
+{"$id":"https://example.com/a","$ref":"https://example.com/a"} | top | recurses infinitely
 {"$ref":"a","$defs":{"x":{"$id":"a"},"y":{"$id":"a","type":"null"}}} | /$ref | ambiguous
 {"$schema":"http://json-schema.org/draft-03/schema#"} | /$schema | draft 4, 6, 7
-{"$schema":"https://json-schema.org/draft/2019-09/schema","anyOf":[{"$recursiveRef":"#"}]} | top | again and again
+{"$schema":"https://json-schema.org/draft/2019-09/schema","anyOf":[{"$recursiveRef":"#"}]} | top | recurses infinitely
 {"maximum":1e400} | top | 1e400
-{"title":"t","$ref":"#/title"} | /$ref | leads to no schema
+{"title":"t","$ref":"#/title"} | /$ref | does not resolve to a schema
 {"$ref":""} | /$ref | is empty
-{"$dynamicRef":"http://169.254.169.254/#x"} | /$dynamicRef | leads out of the document
-{"$ref":"#/$defs/none"} | /$ref | leads to no schema
-{"$ref":"#none"} | /$ref | leads to no schema
-{"$ref":"#/%zz"} | /$ref | leads to no schema
-{"$ref":"#"} | top | again and again
-{"$defs":{"a":{"$ref":"#/$defs/b"},"b":{"allOf":[{"$ref":"#/$defs/a"}]}}} | /$defs/a | again and again
-{"$dynamicAnchor":"top","not":{"$dynamicRef":"#top"}} | top | again and again
+{"$dynamicRef":"http://169.254.169.254/#x"} | /$dynamicRef | points outside the document
+{"$ref":"#/$defs/none"} | /$ref | does not resolve to a schema
+{"$ref":"#none"} | /$ref | does not resolve to a schema
+{"$ref":"#/%zz"} | /$ref | does not resolve to a schema
+{"$ref":"#"} | top | recurses infinitely
+{"$defs":{"a":{"$ref":"#/$defs/b"},"b":{"allOf":[{"$ref":"#/$defs/a"}]}}} | /$defs/a | recurses infinitely
+{"$dynamicAnchor":"top","not":{"$dynamicRef":"#top"}} | top | recurses infinitely
 {"properties":{"a":{"pattern":"(?=a)b"}}} | /properties/a/pattern | no look-around
 {"properties":{"a":{"pattern":"(a)\\1"}}} | /properties/a/pattern | no back-references
 {"properties":{"a":{"pattern":"("}}} | /properties/a/pattern | is refused
@@ -65,7 +65,7 @@ const REFUSED: &str = r##"
 {"properties":{"a":{"minLength":-1}}} | /properties/a/minLength | minimum of 0
 {"properties":[]} | /properties | "object"
 {"allOf":{}} | /allOf | "array"
-{"items":[true]} | /items | name that in $schema
+{"items":[true]} | /items | set $schema
 "##;
 
 #[test]

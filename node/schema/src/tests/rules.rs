@@ -33,7 +33,7 @@ fn a_misspelt_keyword_is_refused_wherever_it_stands() {
         let (at, why) = refused(&schema);
         assert_eq!(at, format!("{place}/x-confman-sensitiv"), "{schema}");
         assert!(
-            why.contains("the keywords of Confman are x-confman-allowed-values"),
+            why.contains("the supported keywords are x-confman-allowed-values"),
             "{why}"
         );
     }
@@ -75,12 +75,12 @@ fn each_keyword_has_one_shape() {
         ("x-confman-sensitive", json!(1), "true or false"),
         ("x-confman-secret-ref", json!(null), "true or false"),
         ("x-confman-immutable", json!({}), "true or false"),
-        ("x-confman-deprecated", json!(true), "a text of 1 to 1024 bytes"),
-        ("x-confman-deprecated", json!(""), "a text of 1 to 1024 bytes"),
+        ("x-confman-deprecated", json!(true), "a string of 1 to 1024 bytes"),
+        ("x-confman-deprecated", json!(""), "a string of 1 to 1024 bytes"),
         (
             "x-confman-deprecated",
             json!("x".repeat(1025)),
-            "a text of 1 to 1024 bytes",
+            "a string of 1 to 1024 bytes",
         ),
         ("x-confman-rotation-days", json!(0), "from 1 to 36500"),
         ("x-confman-rotation-days", json!(36501), "from 1 to 36500"),
@@ -110,8 +110,8 @@ fn each_keyword_has_one_shape() {
 fn a_keyword_that_governs_a_key_stands_at_the_key_and_holds_always() {
     let mark = json!({ "x-confman-sensitive": true });
     let cases = [
-        (mark.clone(), "stands at the namespace"),
-        (json!({ "allOf": [mark] }), "stands at the namespace"),
+        (mark.clone(), "is at the schema's root"),
+        (json!({ "allOf": [mark] }), "is at the schema's root"),
         (
             json!({ "properties": { "a": { "properties": { "b": mark } } } }),
             "inside the value of a key",
@@ -161,7 +161,7 @@ fn allowed_values_may_stand_at_any_value() {
         assert_eq!(refused(&schema).1, "accepted", "{schema}");
     }
     let (_, why) = refused(&json!({ "x-confman-allowed-values": { "eu": "Frankfurt" } }));
-    assert!(why.contains("stands at the namespace"), "{why}");
+    assert!(why.contains("is at the schema's root"), "{why}");
 }
 
 #[test]

@@ -99,7 +99,7 @@ async fn receive(call: &Call, body: Body) -> Result<Bytes, Problem> {
     match call.pausing(read).await? {
         Ok(body) => Ok(body.to_bytes()),
         Err(error) if error.is::<LengthLimitError>() => Err(too_large()),
-        Err(error) => Err(invalid(format!("the body broke off: {error}"))),
+        Err(error) => Err(invalid(format!("the body was truncated: {error}"))),
     }
 }
 

@@ -162,7 +162,11 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
     let (limit, bytes) = match representation {
         ViewRepresentation::Json => (call.page_limit()?, Room::BYTES),
         ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => {
-            refuse_parameters(call, &["limit", "cursor"], "is for JSON; every other form comes whole")?;
+            refuse_parameters(
+                call,
+                &["limit", "cursor"],
+                "is for JSON; other formats are not paginated",
+            )?;
             (limits::VIEW.value, limits::VIEW_BYTES.value)
         }
     };
@@ -337,7 +341,7 @@ fn render(
 }
 
 fn too_large_to_be_whole() -> Problem {
-    let detail = "the namespace sees more than goes into one file; JSON comes in pages";
+    let detail = "the effective view is too large for one file; JSON is paginated";
     let limit = format!("{} and {}", limits::VIEW.text(), limits::VIEW_BYTES.text());
     Problem::new(ProblemType::NotAcceptable, detail)
         .field("Accept")

@@ -37,7 +37,7 @@ pub async fn issue(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     let (text, record) = made(call, asked)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Govern, &place(&record)).await?;
     if app.authenticator.has_file_key(&record.name) {
-        let detail = format!("the nodes know a key {} by a file; give another name", record.name);
+        let detail = format!("a key named {} is loaded from a file; choose another name", record.name);
         return Err(Problem::new(ProblemType::Conflict, detail).field("name"));
     }
     let view = KeyIssuedView {

@@ -41,10 +41,7 @@ impl Membership {
                 self.submit(&view, ChangeMembers::ReplaceAllVoters(voters)).await
             }
             Step::Forget { learner } => {
-                tracing::info!(
-                    node = learner,
-                    "a member that lost its volume before it could vote is forgotten"
-                );
+                tracing::info!(node = learner, "removing a learner that lost its volume");
                 self.submit(&view, ChangeMembers::RemoveNodes([learner].into())).await
             }
             Step::Promote { learner, voters } => {

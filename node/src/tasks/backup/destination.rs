@@ -52,7 +52,7 @@ impl fmt::Debug for Destination {
 pub enum DestinationError {
     /// Not a URL of a place.
     #[error(
-        "{url:?} is not a valid backup destination: {detail}. Give file:///FOLDER, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or \
+        "{url:?} is not a valid backup destination: {detail}. Use file:///DIRECTORY, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or \
          az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX"
     )]
     Url {

@@ -110,7 +110,7 @@ pub(super) async fn list(
             match serde_json::from_slice::<BackupManifest>(&bytes) {
                 Ok(backup) if backup.is_at(&cluster, &name) => found.push(backup),
                 Ok(_) => tracing::warn!(place, "skipping a backup whose manifest does not match its location"),
-                Err(error) => tracing::warn!(place, %error, "a damaged backup is left out"),
+                Err(error) => tracing::warn!(place, %error, "skipping a damaged backup"),
             }
         }
     }

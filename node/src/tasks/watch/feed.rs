@@ -160,7 +160,7 @@ impl Feed {
                 () = stop.cancelled() => break ClosedReason::Stopping,
             };
             if let Err(error) = filled {
-                tracing::error!(error = with_causes(&error), "changes cannot be read; every watch ends");
+                tracing::error!(error = with_causes(&error), "cannot read changes; closing all watches");
                 break ClosedReason::Failed;
             }
             tokio::select! {

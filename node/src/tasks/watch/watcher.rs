@@ -111,7 +111,7 @@ impl Watcher {
                             self.read_until = scanned.until;
                         }
                         Err(error) => {
-                            tracing::error!(error = with_causes(&error), "changes cannot be read; a watch ends");
+                            tracing::error!(error = with_causes(&error), "cannot read changes; closing a watch");
                             return Step::Closed(ClosedReason::Failed);
                         }
                     }

@@ -122,7 +122,7 @@ impl Secrets {
                     return Err(refused("a second namespace"));
                 }
             } else if let Some(given) = line.strip_prefix("token:") {
-                let given = check_token(given.trim()).ok_or_else(|| refused("not what may stand in a url"))?;
+                let given = check_token(given.trim()).ok_or_else(|| refused("not valid in a URL"))?;
                 if token.replace(given).is_some() {
                     return Err(refused("a second token"));
                 }

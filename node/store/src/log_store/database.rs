@@ -19,7 +19,7 @@ use crate::record_headers::{self, DamagedHeader};
 pub enum LogError {
     /// RocksDB cannot open it: a damaged or missing file, or no access.
     #[error(
-        "failed to open the log; if a file of it is damaged or gone, this node may have forgotten what it acknowledged: \
+        "failed to open the log; if a file of it is damaged or missing, this node may have lost acknowledged writes: \
          empty its data directory, so that it joins as a new member"
     )]
     Open(#[source] rocksdb::Error),
@@ -42,7 +42,7 @@ pub enum LogError {
     },
     /// Another format.
     #[error(
-        "the log has format {found}, this program reads format {}; start the version of the program that wrote it",
+        "the log has format {found}, this binary supports format {}; run the Confman version that wrote it",
         keys::FORMAT
     )]
     Format {

@@ -54,7 +54,7 @@ impl Floor {
             (Some(_), None) => true,
             (None, _) => false,
         };
-        behind.then(|| "this node has given a vote that its log no longer knows".to_owned())
+        behind.then(|| "this node has cast a vote that is missing from its log".to_owned())
     }
 }
 

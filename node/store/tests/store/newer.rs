@@ -17,7 +17,7 @@ use rocksdb::DB;
 
 use crate::fixtures::{append_durably, entry, open, told, try_open};
 
-const WHAT_TO_DO: &str = "start the version of the program that wrote it";
+const WHAT_TO_DO: &str = "run the Confman version that wrote it";
 
 fn written(index: u64, command: Command) -> Entry {
     let proposal = EncodedProposal::encode(&proposal(command));
@@ -48,7 +48,7 @@ async fn command_of_a_newer_version_stops_the_node_and_is_never_skipped() {
         apply(&mut store, newer()).await.expect_err("it is not known");
         let fault = store.fault.current().expect("the node has to end").to_string();
         assert!(fault.contains("at index 2"), "{fault}");
-        assert!(fault.contains("Start the version of the program"), "{fault}");
+        assert!(fault.contains("Run the same Confman version"), "{fault}");
         assert_eq!(store.reader.applied().map(|position| position.index), Some(1));
         apply(&mut store, vec![written(3, put("/", "K", "after"))])
             .await
@@ -77,7 +77,10 @@ fn state_of_a_cluster_that_was_upgraded_is_not_read() {
     assert_eq!(read(SUPPORTED_CLUSTER_VERSION), Ok(record(SUPPORTED_CLUSTER_VERSION)));
     let refused = read(SUPPORTED_CLUSTER_VERSION + 1).expect_err("it is ahead");
     assert!(matches!(refused, CodecError::NewerClusterVersion { .. }), "{refused}");
-    assert!(refused.to_string().contains("no member can go back"), "{refused}");
+    assert!(
+        refused.to_string().contains("members cannot be downgraded"),
+        "{refused}"
+    );
 }
 
 /// Replaces a row in a database of a volume that no node uses; the row before.

@@ -42,7 +42,7 @@ pub(super) async fn take_if_wanted(observed: &Observed, context: &Context) {
     };
     match courier.begin_backup().await {
         Ok(_) => tracing::info!(cluster, pod, "somebody wants a backup now"),
-        Err(error) => tracing::warn!(cluster, pod, error = with_causes(&error), "a backup is not begun"),
+        Err(error) => tracing::warn!(cluster, pod, error = with_causes(&error), "cannot start a backup"),
     }
 }
 

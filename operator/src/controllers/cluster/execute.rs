@@ -113,7 +113,7 @@ async fn register_stamp_key(
         Ok(_) => tracing::info!(cluster, key_id, "the cluster knows the next stamp key"),
         Err(error) => {
             let error = with_causes(&error);
-            tracing::warn!(cluster, key_id, error, "the cluster does not take the next stamp key");
+            tracing::warn!(cluster, key_id, error, "the cluster rejected the next stamp key");
         }
     }
     Ok(())
@@ -213,7 +213,7 @@ impl Secrets {
         let written = self.api.patch(&self.names.authority_secret(), &params, &patch).await;
         written
             .map(drop)
-            .map_err(Error::kubernetes("write down what the cluster is made of"))
+            .map_err(Error::kubernetes("record the cluster's settings"))
     }
 
     /// A Secret with leaves, which are made again in time.

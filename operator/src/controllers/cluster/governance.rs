@@ -98,7 +98,7 @@ async fn govern_by(cluster: &ConfmanCluster, courier: &CourierClient, context: &
 
 async fn standing(courier: &CourierClient) -> Result<ClusterStanding, Error> {
     let standing = courier.cluster_standing().await;
-    standing.map_err(Error::node("ask what governs the cluster"))
+    standing.map_err(Error::node("read the cluster's governance"))
 }
 
 /// Sends the spec and the reviews, and notes in `governed` what came of them.

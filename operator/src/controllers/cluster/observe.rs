@@ -218,11 +218,7 @@ async fn look_at_stamp_keys(observed: &mut Observed, context: &Context) {
         }
         Err(error) => {
             let (cluster, error) = (observed.cluster.name_any(), with_causes(&error));
-            tracing::warn!(
-                cluster,
-                error,
-                "new stamp keys are not known; they are looked for again"
-            );
+            tracing::warn!(cluster, error, "cannot read new stamp keys; retrying");
         }
     }
 }

@@ -83,7 +83,7 @@ pub(super) async fn mirror(
         courier
             .standing(&path)
             .await
-            .map_err(Error::node("ask how the namespace stands"))
+            .map_err(Error::node("read the namespace's status"))
     };
     let mut standing = stands().await?;
     let (mut refused_reviews, mut has_unsigned_reviews) = (Vec::new(), false);

@@ -60,7 +60,7 @@ async fn ancestor_to_come(
     }
     let api = context.api::<ConfigNamespace>(&object.namespace().unwrap_or_default());
     let others = api.list(&ListParams::default()).await;
-    let others = others.map_err(Error::kubernetes("list the ConfigNamespaces beside it"))?;
+    let others = others.map_err(Error::kubernetes("list the sibling ConfigNamespaces"))?;
     let cluster = Names::referred_to_by(object);
     let comes_first = |other: &&ConfigNamespace| {
         let status = other.status.as_ref();

@@ -55,7 +55,11 @@ pub(super) async fn follow(cluster: &FollowedCluster, bells: &Bells, context: &S
             };
             if let Err(error) = stream.listen().await {
                 let (cluster, error) = (&cluster.names.cluster, with_causes(&error));
-                tracing::warn!(cluster, error, "changes of the cluster are seen later");
+                tracing::warn!(
+                    cluster,
+                    error,
+                    "cannot watch the cluster; its changes are seen with a delay"
+                );
                 tokio::time::sleep(AGAIN).await;
             }
             last_id = stream.watch.last_id().map(str::to_owned);

@@ -137,7 +137,7 @@ impl Walk {
             read.map(|()| self)
         });
         let mut walk = walked.await.map_err(io::Error::other)?.inspect_err(|error| {
-            tracing::error!(error = with_causes(error), "an export of the audit cannot go on");
+            tracing::error!(error = with_causes(error), "an audit export failed");
         })?;
         let lines = std::mem::take(&mut walk.lines);
         Ok(Some((lines.into(), walk)))

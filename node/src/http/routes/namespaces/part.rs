@@ -134,10 +134,10 @@ pub(super) async fn report(
     let broken = broken.map_err(|error| match error {
         JudgeError::Refused(rejection) => Problem::from_rejection(rejection),
         JudgeError::State(_) | JudgeError::Secret(_) | JudgeError::TakesLong => {
-            tracing::error!(error = with_causes(&error), "a schema cannot be tried");
+            tracing::error!(error = with_causes(&error), "a schema dry run failed");
             Problem::new(
                 ProblemType::Internal,
-                "the schema cannot be tried; the log of the node says why",
+                "the schema dry run failed; the log of the node says why",
             )
         }
     })?;

@@ -214,7 +214,7 @@ impl EventStream {
         }
         let frame = change.frame_with_value(self.watcher.feed().state());
         frame.map_err(|error| {
-            tracing::error!(error = with_causes(&error), "a value cannot be read; a watch ends");
+            tracing::error!(error = with_causes(&error), "cannot read a value; closing a watch");
             ClosedReason::Failed
         })
     }

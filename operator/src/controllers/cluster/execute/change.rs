@@ -132,7 +132,7 @@ async fn grow(api: &Api<PersistentVolumeClaim>, claim: &str, size: &str) -> Resu
     match api.patch(claim, &params, &patch).await {
         Ok(_) => Ok(None),
         Err(kube::Error::Api(answer)) if matches!(answer.code, 403 | 422) => Ok(Some(answer.message)),
-        Err(error) => Err(Error::kubernetes("ask for a larger volume")(error)),
+        Err(error) => Err(Error::kubernetes("expand a volume")(error)),
     }
 }
 

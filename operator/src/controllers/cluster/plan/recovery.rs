@@ -89,7 +89,7 @@ pub(crate) fn begun(recovery: &Recovery, next: &str) -> Happened {
         is_warning: true,
         reason: "RecoveryBegun".to_owned(),
         action: format!("Recover {lost}"),
-        note: format!("the majority of cluster {lost} is lost, and {next} is made of what {pod} has"),
+        note: format!("cluster {lost} has lost quorum; recovering {next} from the data of {pod}"),
     }
 }
 
@@ -199,7 +199,7 @@ pub(crate) fn standing(observed: &Observed) -> Option<Standing> {
     let (pod, id) = (&observed.nodes[furthest].pod, &observed.id);
     let Names { namespace, cluster } = Names::of(&observed.cluster);
     let message = format!(
-        "no majority of the {voters} members is left: {gone}. Nothing can be published; {pod} still answers stale reads. If the \
+        "quorum is lost among the {voters} members: {gone}. Nothing can be published; {pod} still answers stale reads. If the \
          others come back, the cluster recovers automatically. If they never will, recover a new cluster from the data of {pod}; writes that only \
          the others had are lost, and open requests are withdrawn: kubectl -n {namespace} annotate confmancluster {cluster} \
          {CONSENT}={id} --overwrite. Or restore a backup that is newer: docs/operations/backup-and-recovery.md"
