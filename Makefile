@@ -207,7 +207,7 @@ newest-kube: prepare build ## Run the API server tests on the newest Kubernetes 
 	cargo test --workspace --locked --no-fail-fast --test admission --test guards --test controllers --test e2e
 
 .PHONY: bench
-bench: prepare ## Measure Confman beside etcd, and what growth costs, into docs/reference/benchmarks/ (release build: 40 minutes the first time)
+bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd for comparison (release build: 40 minutes the first time)
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(LOAD) compare --report docs/reference/benchmarks
@@ -220,7 +220,7 @@ bench: prepare ## Measure Confman beside etcd, and what growth costs, into docs/
 	@if [[ $$EUID -eq 0 ]]; then $(LOAD) memory --cgroup-mib 512; else echo "skipped, needs root: load memory --cgroup-mib 512"; fi
 
 .PHONY: bench-node
-bench-node: prepare ## Measure a node beside the goals of docs/reference/benchmarks.md (release build)
+bench-node: prepare ## Benchmark validation, authorization, paging and watches on one node (release build)
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
 	@$(STEP) "validation, permission" e2e/scripts/release bench --workspace --locked --quiet --bench goals
 	@$(STEP) "stale reads of one node" $(LOAD) reads --nodes 1 --clients 64,256
@@ -234,8 +234,8 @@ bench-console: prepare ## Measure the console's first load, a namespace of 10,00
 	@$(STEP) "console" env CONFMAN_BINARIES="$(CARGO_TARGET_DIR)/release" e2e/scripts/console bench
 
 .PHONY: profile
-profile: prepare ## Count which functions a busy node spends its time in, for the next release builds (builds programs that count: 20 minutes)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
+profile: prepare ## Regenerate the profile for profile-guided optimisation of release builds (instrumented build: 20 minutes)
+	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(STEP) "profile" e2e/scripts/profile
 
 .PHONY: install-plugin

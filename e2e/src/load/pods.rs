@@ -79,6 +79,7 @@ pub async fn start(folder: &Path, nodes: usize, count: usize) -> anyhow::Result<
     }
     let outcome = outcome(pods, began).await?;
     let (elections, peak) = (term().await? - before, peak_mib(&cluster));
+    cluster.stop()?;
     Ok(format!(
         "| {count} pods start at once, cluster of {nodes} | {outcome}, {elections} elections | {peak} MiB |\n"
     ))

@@ -127,7 +127,7 @@ impl Report {
             "per second",
             "p50 ms",
             "p99 ms",
-            "beside etcd",
+            "vs etcd",
             "of bare",
             "Failures",
             "Driver %",

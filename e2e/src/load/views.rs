@@ -133,5 +133,6 @@ pub async fn measure(folder: &Path) -> anyhow::Result<String> {
         table,
         "| etcd, serializable range read of the same keys | | {of_etcd:.0} | |"
     )?;
+    nodes.stop()?;
     Ok(table)
 }
