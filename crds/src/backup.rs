@@ -50,9 +50,9 @@ pub struct RestoreFrom {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
-    {"rule": "self.url.startsWith('file:') == has(self.claimName)", "message": "claimName names the volume that is mounted at the folder of a file:/// url, and belongs to no other url"},
+    {"rule": "self.url.startsWith('file:') == has(self.claimName)", "message": "claimName names the volume that is mounted at the directory of a file:/// url, and is not allowed with other urls"},
     {"rule": "self.url.matches('^((s3://[^/]+|gs://[^/]+|az://[a-z0-9-]+(@[a-z0-9]+[.]blob[.]core[.]windows[.]net)?)(/.*)?|file:///.+)$')",
-        "message": "url must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX or file:///FOLDER"},
+        "message": "url must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX or file:///DIRECTORY"},
     {"rule": "has(self.credentialsSecretRef) || !self.url.matches('^az://[^@/]*(/.*)?$')",
         "message": "url names no storage account: write az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX, or put AZURE_STORAGE_ACCOUNT_NAME in the Secret of credentialsSecretRef"}
 ]))]

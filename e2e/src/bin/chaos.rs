@@ -11,37 +11,37 @@ use confman_e2e::chaos::mistakes::{hunt, notice};
 use confman_e2e::chaos::run::{Plan, run};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Needs root; everything happens in namespaces of its own, and ends with this program.
+/// Needs root. Runs in its own Linux namespaces, which are removed on exit.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Gives the same faults and operations again, as far as times allow; random when missing.
+    /// Seed that reproduces the faults and operations, as far as timing allows. Default: random.
     #[arg(long)]
     seed: Option<u64>,
-    /// Nodes of the cluster.
+    /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=7))]
     nodes: u8,
-    /// Clients that read and write.
+    /// Number of clients that read and write.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
     clients: u8,
-    /// Faults go on for so long, and until every kind was done often enough.
+    /// Minimum duration of fault injection; it continues until every kind has run often enough.
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(0..=86_400))]
     seconds: u64,
-    /// How often every kind is done at least.
+    /// Minimum number of injections of each kind of fault.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     rounds: u32,
-    /// Kinds of faults; all of them when missing.
+    /// Kinds of faults to inject. Default: all.
     #[arg(long, value_delimiter = ',')]
     kinds: Vec<Kind>,
-    /// Does every other fault while a slow link, a slow disk or a wrong clock goes on.
+    /// Inject every other fault during a slow link, a slow disk or clock skew.
     #[arg(long)]
     pairs: bool,
-    /// Builds the nodes with each storage and node patch of e2e/mutations in turn, and fails unless each is caught.
+    /// Build the nodes with each storage and node patch of e2e/mutations in turn, and fail unless each is caught.
     #[arg(long)]
     mistakes: bool,
-    /// Fails unless the run catches this mutation, which the nodes must have been built with; `make mistakes` does that.
+    /// Fail unless the run catches this mutation, which the nodes must have been built with; `make mistakes` does that.
     #[arg(long)]
     mistake: Option<String>,
-    /// Keeps the logs of the nodes and the history, also if nothing was wrong.
+    /// Keep the node logs and the history even if the run passes.
     #[arg(long)]
     keep_logs: bool,
 }

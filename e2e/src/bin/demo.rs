@@ -5,14 +5,14 @@ use confman_e2e::harness::console::Console;
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::story;
 
-/// `CLUSTER` says where: local (default), kind, or current.
+/// `CLUSTER` selects the Kubernetes cluster: local (default), kind, or current.
 #[derive(Debug, Parser)]
 enum Arguments {
-    /// Plays the story.
+    /// Run the demo.
     Up,
-    /// Opens a shell that knows the Kubernetes of the story.
+    /// Open a shell with the demo's kubeconfig.
     Shell,
-    /// Removes everything that `up` made.
+    /// Remove everything that `up` created.
     Down,
 }
 

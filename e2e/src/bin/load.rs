@@ -14,16 +14,16 @@ use confman_e2e::load::{bare, change_sets, memory, pages, pods, report, scratch_
 struct Arguments {
     #[command(subcommand)]
     command: Command,
-    /// Folder for the report, as Markdown and JSON; the table is printed either way.
+    /// Directory for the report, as Markdown and JSON; the table is printed either way.
     #[arg(long, global = true)]
     report: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Confman, etcd and the bare server in turns; what `make bench` runs.
+    /// Confman, etcd and a bare HTTP server, in alternating rounds; what `make bench` runs.
     Compare(Load),
-    /// Stale reads of Confman, with their login, beside the bare server's, in turns.
+    /// Authenticated stale reads of Confman compared with the bare server, in alternating rounds.
     Reads(Load),
     /// Writes of Confman and etcd, in alternating rounds.
     Writes(Load),
@@ -31,7 +31,7 @@ enum Command {
     Confman {
         #[command(flatten)]
         load: Load,
-        /// `host:port` of a running node (plain HTTP); own nodes when missing.
+        /// `host:port` of a running node (plain HTTP). Default: start local nodes.
         #[arg(long, requires = "api_key_file")]
         url: Option<String>,
         /// File with the API key of an admin of `/`.
@@ -40,43 +40,43 @@ enum Command {
     },
     /// etcd alone.
     Etcd(Load),
-    /// What more nodes, larger values and more keys cost.
+    /// Scaling with the number of nodes, value size and number of keys.
     Growth(Growth),
-    /// Idle watches of one node: how much memory they take, and how long until a write has reached all of them.
+    /// Idle watches of one node: memory use, and the latency until a write reaches all of them.
     Watches {
-        /// Watches.
+        /// Number of watches.
         #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u16).range(1..=16_000))]
         count: u16,
-        /// Writes that are measured.
+        /// Number of measured writes.
         #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..=100))]
         writes: u16,
     },
-    /// A namespace with many keys on one node: what its last pages cost beside its first ones.
+    /// A namespace with many keys on one node: the cost of its last pages compared with its first.
     Pages {
-        /// Keys of the namespace.
+        /// Number of keys in the namespace.
         #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(2_200..=100_000))]
         keys: u64,
-        /// Keys on a page.
+        /// Page size, in keys.
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..=100))]
         limit: u16,
     },
     /// Change sets of 250, 500 and 1,000 keys: the time from the last approval until they can be read.
     ChangeSets {
-        /// Nodes of the cluster.
+        /// Number of nodes.
         #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
         nodes: u8,
     },
-    /// Effective views of one node, beside one key, the bare server and etcd's range read.
+    /// Effective views of one node, compared with a single-key read, the bare server and etcd's range read.
     Views,
     /// Pods that all start at once, and that all wait for a change. Needs as many open files.
     Pods {
-        /// Pods.
+        /// Number of pods.
         #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u16).range(1..=12_000))]
         count: u16,
     },
     /// Peak memory under 64 writers of 1 MiB.
     Memory {
-        /// Nodes of the cluster.
+        /// Number of nodes.
         #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
         nodes: u8,
         /// Runs a single node in a cgroup with this limit in MiB; needs root.

@@ -8,25 +8,25 @@ use clap::ValueEnum;
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub enum Kind {
-    /// Signal 9 for the leader.
+    /// SIGKILL the leader.
     KillLeader,
-    /// Signal 9 for another node.
+    /// SIGKILL a follower.
     KillFollower,
-    /// Signal 9 for all nodes at once.
+    /// SIGKILL all nodes at once.
     KillAll,
-    /// The leader stands still.
+    /// Pause the leader.
     PauseLeader,
-    /// Another node stands still.
+    /// Pause a follower.
     PauseFollower,
-    /// A minority with the leader in it sees nobody else.
+    /// Partition off a minority that includes the leader.
     CutLeaderOff,
-    /// A minority without the leader sees nobody else.
+    /// Partition off a minority of followers.
     CutFollowerOff,
-    /// Nothing that the leader sends arrives.
+    /// Drop the leader's outbound traffic.
     MuteLeader,
-    /// Nothing arrives at the leader.
+    /// Drop the leader's inbound traffic.
     DeafLeader,
-    /// Only one node, which does not lead, sees all others.
+    /// Partition the cluster so that only one follower reaches all nodes.
     Bridge,
     /// Connections of the leader are reset.
     ResetLeader,
@@ -34,11 +34,11 @@ pub enum Kind {
     SlowLink,
     /// The leader's disk is slow to sync.
     SlowSync,
-    /// The leader's disk fails to sync: the node has to end.
+    /// The leader's disk fails to sync: the node must exit.
     FailedSync,
     /// The leader's volume is full.
     FullDisk,
-    /// Another node has not a byte left, and is restarted so: it must come back once there is room.
+    /// A follower restarts with a full volume: it must recover once there is free space.
     NoByteLeft,
     /// The leader's volume loses what was not synced.
     PowerCutOfLeader,
@@ -46,7 +46,7 @@ pub enum Kind {
     PowerCutOfAll,
     /// A node loses its volume, and joins again by itself.
     LostVolume,
-    /// The leadership is handed over.
+    /// Transfer leadership.
     Handover,
     /// The leader's clock is suddenly minutes or hours off.
     ClockStep,

@@ -25,6 +25,6 @@ pub fn loosen(stage: &Stage<'_>) -> anyhow::Result<String> {
     let address = format!("namespace/{CONFIG_NAMESPACE}");
     let line = kubectl.typed(Some(OTHER_ADMIN), &["confman", "approve", &address]);
     let printed = kubectl.agree(console, &line)?;
-    anyhow::ensure!(printed.contains("what it says is in force"), "{printed}");
+    anyhow::ensure!(printed.contains("its spec is applied"), "{printed}");
     Ok(format!("{OTHER_ADMIN} has agreed to one more editor"))
 }

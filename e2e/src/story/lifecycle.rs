@@ -228,7 +228,7 @@ fn restore(stage: &mut Stage<'_>) -> anyhow::Result<String> {
         "version {version} is not live"
     );
     let verified = stage.admin(&["confman", "audit", "payments", "--verify"])?;
-    anyhow::ensure!(verified.contains("is whole"), "{verified}");
+    anyhow::ensure!(verified.contains("is intact"), "{verified}");
     Ok(format!("the pod reads {value} again, still version {version}"))
 }
 

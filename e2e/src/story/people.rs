@@ -91,7 +91,7 @@ pub(super) fn audit(stage: &mut Stage<'_>) -> anyhow::Result<String> {
         );
     }
     let verified = stage.admin(&["confman", "audit", CONFIG_NAMESPACE, "--verify"])?;
-    anyhow::ensure!(verified.contains("is whole"), "{verified}");
+    anyhow::ensure!(verified.contains("is intact"), "{verified}");
     Ok(format!(
         "the pod reads {LAST}, and nothing was altered, dropped or moved"
     ))

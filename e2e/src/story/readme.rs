@@ -26,7 +26,7 @@ pub fn quick_start(stage: &Stage<'_>) -> anyhow::Result<String> {
         "published as version 1",
         "\n1000\n",
         "1 (live)",
-        "The audit trail is whole",
+        "The audit log is intact",
     ] {
         anyhow::ensure!(
             printed.contains(expected),

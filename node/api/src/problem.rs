@@ -58,19 +58,19 @@ problem_types! {
     /// No credentials, or wrong ones.
     Unauthorized = "unauthorized", 401, "Credentials are missing or not valid";
     /// The caller may not do this.
-    Forbidden = "forbidden", 403, "The caller may not do this";
+    Forbidden = "forbidden", 403, "Permission denied";
     /// The requester cannot review their own change.
-    SelfApproval = "self-approval", 403, "Nobody approves their own change";
+    SelfApproval = "self-approval", 403, "Self-approval is not allowed";
     /// A stamp does not prove what it should.
     InvalidStamp = "invalid-stamp", 403, "The stamp is not valid";
     /// No such thing, or the caller may not know of it.
     NotFound = "not-found", 404, "Not found";
     /// The route exists, the method does not.
-    MethodNotAllowed = "method-not-allowed", 405, "The route does not take this method";
+    MethodNotAllowed = "method-not-allowed", 405, "Method not allowed";
     /// None of the accepted media types can be produced.
     NotAcceptable = "not-acceptable", 406, "No acceptable representation";
     /// The request did not arrive in time.
-    RequestTimeout = "request-timeout", 408, "The request did not arrive in time";
+    RequestTimeout = "request-timeout", 408, "Request timeout";
     /// The state does not allow it.
     Conflict = "conflict", 409, "The request conflicts with the current state";
     /// Direct writes are off here; submit a publish request.
@@ -78,7 +78,7 @@ problem_types! {
     /// The reviewed content is not the requested one.
     DigestMismatch = "digest-mismatch", 409, "The reviewed digest does not match";
     /// An object in Kubernetes declares it; change it there.
-    ManagedByKubernetes = "managed-by-kubernetes", 409, "Kubernetes manages this";
+    ManagedByKubernetes = "managed-by-kubernetes", 409, "The resource is managed by Kubernetes";
     /// The live version moved since the request was made.
     Superseded = "superseded", 409, "The request was superseded";
     /// `If-Match` did not hold.
@@ -92,11 +92,11 @@ problem_types! {
     /// Understood, but against the rules for content.
     ValidationFailed = "validation-failed", 422, "Validation failed";
     /// The caller does too much at once, or too often.
-    RateLimited = "rate-limited", 429, "Too much at once";
+    RateLimited = "rate-limited", 429, "Too many requests";
     /// The request's header is too large.
     HeaderTooLarge = "header-too-large", 431, "The header is too large";
     /// A fault of the node.
-    Internal = "internal", 500, "The node failed";
+    Internal = "internal", 500, "Internal server error";
     /// The keys of the token's issuer cannot be fetched now; the token may be good.
     IssuerUnavailable = "issuer-unavailable", 503, "The issuer of the token cannot be reached";
     /// No leader within the time a request may wait; nothing was written.
@@ -104,7 +104,7 @@ problem_types! {
     /// The cluster is not bootstrapped.
     NotInitialised = "not-initialised", 503, "The cluster is not initialised";
     /// Too many requests at once; nothing was written.
-    Overloaded = "overloaded", 503, "The node is busy";
+    Overloaded = "overloaded", 503, "The node is overloaded";
     /// What this node has is older than the read allows.
     TooStale = "too-stale", 503, "The state of this node is stale";
     /// The fate of a write is unknown; ask or repeat with the same id.

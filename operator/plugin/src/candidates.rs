@@ -53,7 +53,7 @@ fn requests_that(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCandidat
     let offered = |request: &PublishRequest| {
         let spec = &request.spec;
         let about = format!(
-            "{} asks for {}",
+            "{} requests {}",
             requester(request),
             subject(&spec.namespace_ref.name, spec)
         );
@@ -83,7 +83,7 @@ pub(crate) fn decidable() -> Vec<CompletionCandidate> {
 fn offered<K: Governed>(objects: &[K]) -> impl Iterator<Item = CompletionCandidate> {
     objects.iter().filter_map(|object| {
         let pending = object.standing().pending?;
-        let about = format!("{} asks for {}", pending.requested_by, pending.loosens);
+        let about = format!("{} requests {}", pending.requested_by, pending.loosens);
         Some(CompletionCandidate::new(object.address()).help(Some(plain(&about).into())))
     })
 }

@@ -16,7 +16,7 @@ pub(crate) async fn undoable(connection: &Connection, name: Option<&str>) -> Res
     }
     let mut requests = connection.list::<PublishRequest>().await?;
     requests.retain(is_undoable);
-    let advice = format!("`{KUBECTL_CONFMAN} revert REQUEST` asks for the old values");
+    let advice = format!("`{KUBECTL_CONFMAN} revert REQUEST` requests the earlier values");
     only(connection, requests, "can be undone", &advice)
 }
 

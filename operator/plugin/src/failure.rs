@@ -84,7 +84,7 @@ pub(crate) fn kubernetes(what: &str, error: &kube::Error) -> Failure {
     let said = &status.message;
     match status.code {
         401 => Kind::Refused.because(format!(
-            "cannot {what}: the API server does not know you ({said}).\nLog in again; `kubectl auth whoami` must work"
+            "cannot {what}: the API server rejected your credentials ({said}).\nLog in again; `kubectl auth whoami` must work"
         )),
         403 if said.contains(r#"resource "pods"#) => Kind::Refused.because(format!(
             "cannot {what}: {said}.\nAsk for the role confman-reach-nodes in the Kubernetes namespace of the cluster, or give the \

@@ -124,7 +124,7 @@ impl Address {
             "cluster" | "confmancluster" | "cmc" => Ok(Some(Self::Cluster(name.to_owned()))),
             _ => Err(Kind::Usage.because(format!(
                 "{text} is neither a publish request, which is named without a slash, nor namespace/NAME or cluster/NAME, whose \
-                 governance is decided about.\n`{KUBECTL_CONFMAN} review` lists what waits for you"
+                 governance can be reviewed.\n`{KUBECTL_CONFMAN} review` lists what awaits your review"
             ))),
         }
     }
@@ -238,7 +238,7 @@ impl Change {
             ("Path", path.to_owned()),
             ("Requested by", pending.requested_by.clone()),
             ("Loosens", self.loosens.clone()),
-            ("Agreed", pending.approved_by.join(", ")),
+            ("Approved by", pending.approved_by.join(", ")),
             ("Request", pending.request_id.clone()),
             ("Digest", pending.digest.clone()),
         ]);
@@ -253,7 +253,7 @@ impl Change {
 /// Why nobody can decide.
 pub(crate) fn nothing_waits(address: &str) -> Failure {
     Kind::NotFound.because(format!(
-        "nothing at {address} waits for anybody: what it says is in force, or refused.\n`{KUBECTL_CONFMAN} status` says which"
+        "{address} has no pending governance change: its spec is applied, or was rejected.\n`{KUBECTL_CONFMAN} status` says which"
     ))
 }
 

@@ -229,7 +229,7 @@ fn client(options: &Options, endpoints: Vec<String>) -> Result<Client, Failure> 
         let server = url.parse().ok().filter(|_| url.starts_with("https:"))?;
         Some(proxy::parse(proxies.for_server(&server)?).ok()?.to_string())
     });
-    client.map_err(|error| Kind::Usage.because(format!("cannot ask the nodes: {}", with_causes(&error))))
+    client.map_err(|error| Kind::Usage.because(format!("cannot query the nodes: {}", with_causes(&error))))
 }
 
 /// A value from the JSON text and type that a node answered.

@@ -48,7 +48,7 @@ impl Format {
 fn yaml(data: &impl Serialize, of_json: fn(&str) -> Option<String>) -> Result<String, Failure> {
     let json = serde_json::to_string(data).map_err(|error| unwritable(&error))?;
     let yaml = of_json(&json);
-    yaml.ok_or_else(|| Kind::Fault.because("the answer is nested too deeply for YAML: take -o json"))
+    yaml.ok_or_else(|| Kind::Fault.because("the response is nested too deeply for YAML: use -o json"))
 }
 
 /// `data` as YAML for Git, with text of several lines as block scalars.
@@ -57,7 +57,7 @@ pub(crate) fn yaml_file(data: &impl Serialize) -> Result<String, Failure> {
 }
 
 fn unwritable(error: &dyn std::error::Error) -> Failure {
-    Kind::Fault.because(format!("the answer cannot be printed: {error}"))
+    Kind::Fault.because(format!("the response cannot be printed: {error}"))
 }
 
 /// Writes text to standard output, colours only on a terminal that wants them.

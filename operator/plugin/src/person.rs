@@ -23,11 +23,11 @@ impl Person {
     pub(crate) async fn of(connection: &Connection) -> Result<Self, Failure> {
         let api = Api::<SelfSubjectReview>::all(connection.client.clone());
         let asked = api.create(&PostParams::default(), &SelfSubjectReview::default()).await;
-        let review = asked.map_err(|error| kubernetes("ask who you are", &error))?;
+        let review = asked.map_err(|error| kubernetes("look up your Kubernetes user", &error))?;
         let user = review.status.and_then(|status| status.user_info).unwrap_or_default();
         let name = user.username.filter(|name| !name.is_empty());
         Ok(Self {
-            name: name.ok_or_else(|| Kind::Fault.because("the API server does not say who you are"))?,
+            name: name.ok_or_else(|| Kind::Fault.because("the API server did not return your username"))?,
             groups: user.groups.unwrap_or_default(),
         })
     }

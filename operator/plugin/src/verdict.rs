@@ -179,7 +179,7 @@ pub(crate) fn of_request(object: &PublishRequest) -> Option<Result<String, Failu
     match (state(object), why_stalled(status)) {
         ("Published", None) => Some(Ok(published(object, status) + &undo_hint(object, status))),
         (_, Some(why)) => Some(Err(Kind::Refused.because(format!("{name}: {why}")))),
-        ("Superseded", None) => Some(Ok(format!("{name}: this very change was published before"))),
+        ("Superseded", None) => Some(Ok(format!("{name}: this change was already published"))),
         (_, None) => None,
     }
 }

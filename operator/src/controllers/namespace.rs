@@ -183,7 +183,7 @@ fn happened(plan: &Plan, done: &Done, known: &Known) -> Option<Happened> {
             reason: "GovernancePending".to_owned(),
             action: format!("Declare as {actor}"),
             note: format!(
-                "{actor} asks for looser governance: {path} is unchanged until others approve publish request {request}"
+                "{actor} requests looser governance: {path} is unchanged until others approve publish request {request}"
             ),
         }),
         // The stamp may be what is wrong.
@@ -242,7 +242,7 @@ mod tests {
         assert_eq!(labelled.note, "/payments is declared, revision 8");
         let note = |done| happened(&plan, &done, &new).expect("it is told").note;
         assert_eq!(note(Done::Declared(7)), "user:ann declared /payments, revision 7");
-        assert!(note(Done::Pending("pr-7".to_owned())).starts_with("user:ann asks for looser governance"));
+        assert!(note(Done::Pending("pr-7".to_owned())).starts_with("user:ann requests looser governance"));
         let refused = note(Done::Refused("InvalidStamp".to_owned(), "it is forged".to_owned()));
         assert!(!refused.contains("ann"), "{refused}");
     }

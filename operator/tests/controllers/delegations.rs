@@ -148,7 +148,7 @@ async fn a_root_admin_is_added_by_one_and_agreed_to_by_another() {
     let added = wait_governed(&world, None).await;
     wait_event(
         &world,
-        "user:platform has changed what governs the cluster; user:deputy agreed",
+        "user:platform changed the cluster's governance; approved by user:deputy",
     )
     .await;
     world.create_namespace("carols", "/carols", "carol").await;

@@ -37,7 +37,7 @@ async fn another_admin_decides_about_looser_governance_after_reading_it() {
     let is_shown =
         screen.contains("user:cleo becomes admin of /") && screen.contains("The nodes do not show what else changes");
     assert!(
-        is_shown && screen.contains("what it says is in force") && code == Some(0),
+        is_shown && screen.contains("its spec is applied") && code == Some(0),
         "{code:?} {screen}"
     );
     let shown = answer("kubectl confman approve cluster/demo --context bob");

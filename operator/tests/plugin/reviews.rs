@@ -35,7 +35,7 @@ async fn people_agree_to_what_they_were_shown() {
     // What it takes the place of is in the nodes.
     run("seq 5001 10000 | kubectl confman submit payments/numbers --text --file -");
     let shown = approve("CONFMAN_API_KEY=revoked kubectl confman approve --context bob");
-    assert_shows(&shown, 3, &["the change above is cut"]);
+    assert_shows(&shown, 3, &["the diff above is truncated"]);
     let shown = approve("kubectl confman approve --context bob");
     assert_shows(&shown, 0, &["-5000", "+10000"]);
 

@@ -134,7 +134,7 @@ async fn approved_requests_wait_for_their_time_and_for_the_end_of_a_freeze() {
     assert_shows(
         &run("kubectl confman review --context cleo"),
         0,
-        &["Nothing waits for you"],
+        &["No request awaits your review"],
     );
     assert_shows(
         &answer(&format!("publish {later} --context cleo")),
@@ -159,7 +159,7 @@ async fn approved_requests_wait_for_their_time_and_for_the_end_of_a_freeze() {
     assert_shows(
         &answer("approve namespace/payments --context bob"),
         0,
-        &["@ /governance/freeze", "is in force"],
+        &["@ /governance/freeze", "its spec is applied"],
     );
     requests.wait_reason(&held, "Published").await;
     requests.wait_reason(&later, "Scheduled").await;

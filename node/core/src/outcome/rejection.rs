@@ -293,7 +293,7 @@ pub enum Rejection {
     VerdictOutdated,
     /// A plain secret in an object is in too many places already.
     #[error(
-        "{key} is a secret, which no object may hold: submit it with `kubectl confman submit --draft`, or write a draft over HTTP (PUT \
+        "{key} is a secret, which must not be stored in a Kubernetes object: submit it with `kubectl confman submit --draft`, or write a draft over HTTP (PUT \
          /api/v1/drafts) and name its digest, or give the address of the secret as secretRef. Replace the secret that was in the object"
     )]
     PlainSecretInObject {

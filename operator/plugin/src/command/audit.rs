@@ -75,7 +75,7 @@ async fn newest(
             Some(key) => namespace.join(key),
             None => namespace.to_string(),
         };
-        let page = page.map_err(|error| nodes.failure(&format!("read the audit trail of {}", what()), &error))?;
+        let page = page.map_err(|error| nodes.failure(&format!("read the audit log of {}", what()), &error))?;
         paging = page.next_page();
         events.extend(page.items);
     }
@@ -85,14 +85,15 @@ async fn newest(
 
 /// Walks the trail here, on the caller's machine: a node that lies about it would have to break SHA-256.
 async fn verify(connection: &Connection, nodes: &Nodes, place: &Place) -> Result<(), Failure> {
-    let what = "read the audit trail";
+    let what = "read the audit log";
     let export = nodes
         .client
         .export_audit(&place.namespace, &AuditQuery::default())
         .await;
     let mut export = export.map_err(|error| nodes.failure(what, &error))?;
     let mut chain = Chain::default();
-    let broken = |error: &dyn std::error::Error| Kind::Alarm.because(format!("the audit trail is broken: {error}"));
+    let broken =
+        |error: &dyn std::error::Error| Kind::Alarm.because(format!("the audit log failed verification: {error}"));
     while let Some(line) = export.next_line().await.map_err(|error| nodes.failure(what, &error))? {
         match line {
             AuditLine::Begin(_) => {}
@@ -101,13 +102,13 @@ async fn verify(connection: &Connection, nodes: &Nodes, place: &Place) -> Result
             AuditLine::End(end) => return conclude(connection, &chain, &end),
         }
     }
-    Err(Kind::Fault.because("the audit trail was cut off: try again"))
+    Err(Kind::Fault.because("the audit log download was interrupted: try again"))
 }
 
 fn conclude(connection: &Connection, chain: &Chain, end: &AuditEnd) -> Result<(), Failure> {
     if (chain.count(), chain.hash()) != (end.count, end.hash) {
         let message = format!(
-            "the audit trail ends after {} events, the cluster has {}",
+            "the audit log ends after {} events, the cluster has {}",
             chain.count(),
             end.count
         );
@@ -115,8 +116,8 @@ fn conclude(connection: &Connection, chain: &Chain, end: &AuditEnd) -> Result<()
     }
     connection.print(end, || {
         format!(
-            "{GOOD}The audit trail is whole:{GOOD:#} {} events, {} of them not shown to you.\nIt ends with {}\n\
-             {QUIET}Keep this line: a trail that is whole and does not hold this event any more was made anew.{QUIET:#}\n",
+            "{GOOD}The audit log is intact:{GOOD:#} {} events, {} of them not shown to you.\nIt ends with {}\n\
+             {QUIET}Save this hash: if a later log verifies but no longer contains it, the log was rewritten.{QUIET:#}\n",
             end.count, end.hidden, end.hash
         )
     })

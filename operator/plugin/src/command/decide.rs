@@ -94,7 +94,7 @@ async fn run_request(connection: &Connection, consent: &Consent, decision: Decis
         let is_approved = state(request) == "Approved";
         waits_for(request, person) && is_approved == (decision == Decision::Publish)
     };
-    let object = chosen::request(connection, consent.name.as_deref(), ("waits for you", is_meant)).await?;
+    let object = chosen::request(connection, consent.name.as_deref(), ("awaits your review", is_meant)).await?;
     let name = object.name_any();
     let namespace = connection.config_namespace(&object.spec.namespace_ref.name).await?;
     let digest = agreed(&object, &namespace, consent.digest.as_deref())?;
@@ -109,7 +109,7 @@ async fn run_request(connection: &Connection, consent: &Consent, decision: Decis
             return Err(unread(decision, &name, &digest, &how));
         }
         if !is_confirmed(decision, &name, &digest)? {
-            return Err(Kind::Refused.because("nothing was decided"));
+            return Err(Kind::Refused.because("no review was submitted"));
         }
     }
     decide(connection, &object, decision, &digest, &consent.remark).await
@@ -119,7 +119,7 @@ async fn run_request(connection: &Connection, consent: &Consent, decision: Decis
 pub(super) fn unread(decision: Decision, name: &str, digest: &str, how: &str) -> Failure {
     let word = decision.name().to_lowercase();
     Kind::Refused.because(format!(
-        "the change above is cut. Read all of it first ({how}), then say so:\n  {KUBECTL_CONFMAN} {word} {name} --digest {digest}"
+        "the diff above is truncated. Read all of it first ({how}), then confirm:\n  {KUBECTL_CONFMAN} {word} {name} --digest {digest}"
     ))
 }
 
@@ -166,7 +166,7 @@ pub(super) fn is_confirmed(decision: Decision, name: &str, digest: &str) -> Resu
     let asked = write!(out, "{STRONG}{} this?{STRONG:#} [y/N] ", decision.name()).and_then(|()| out.flush());
     asked
         .and_then(|()| io::stdin().lock().read_line(&mut answer))
-        .map_err(|error| Kind::Fault.because(format!("cannot ask: {error}")))?;
+        .map_err(|error| Kind::Fault.because(format!("cannot prompt: {error}")))?;
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 

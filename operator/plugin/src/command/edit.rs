@@ -106,7 +106,7 @@ fn open_editor(file: &Path) -> Result<(), Failure> {
     };
     match status {
         Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(Kind::Usage.because(format!("the editor ended with {status}"))),
+        Ok(status) => Err(Kind::Usage.because(format!("the editor exited with {status}"))),
         Err(error) => Err(Kind::Usage.because(format!("cannot start the editor: {error}; set EDITOR"))),
     }
 }

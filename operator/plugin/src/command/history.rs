@@ -48,7 +48,7 @@ pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), F
     }
     let requesters = requesters(&nodes, &place.namespace, key, &versions).await;
     let requesters =
-        requesters.map_err(|error| nodes.failure(&format!("read who asked for {}", place.path()), &error))?;
+        requesters.map_err(|error| nodes.failure(&format!("read the requesters of {}", place.path()), &error))?;
     write(&table(&versions, &requesters, output.is_wide()))
 }
 
@@ -100,7 +100,7 @@ async fn submitters(
 }
 
 fn table(versions: &[VersionView], requesters: &BTreeMap<RequestId, Principal>, wide: bool) -> String {
-    let mut headings = vec!["VERSION", "VALUE", "PUBLISHED", "ASKED BY", "APPROVED BY"];
+    let mut headings = vec!["VERSION", "VALUE", "PUBLISHED", "REQUESTED BY", "APPROVED BY"];
     headings.extend(wide.then_some(["REQUEST", "DIGEST"]).into_iter().flatten());
     let mut table = Table::new(&headings);
     for version in versions {

@@ -101,7 +101,8 @@ fn list(requests: &[PublishRequest], all: bool, now: Timestamp) -> String {
     match (requests.is_empty(), all) {
         (true, true) => "No request is open here.\n".to_owned(),
         (true, false) => {
-            "Nothing waits for you here. --all lists what waits for others, -n looks elsewhere.\n".to_owned()
+            "No request awaits your review here. --all lists all open requests; -n chooses another namespace.\n"
+                .to_owned()
         }
         (false, _) => table(requests, now) + &format!("\nRead one: {KUBECTL_CONFMAN} review REQUEST\n"),
     }

@@ -86,7 +86,7 @@ async fn ask(connection: &Connection, cluster: &ConfmanCluster) -> Result<Cluste
     answer.map_err(
         |error: ClientError| match error.problem().map(|problem| problem.status) {
             Some(403 | 404) => "lag and disks are shown to admins of /".to_owned(),
-            Some(_) | None => plain(&nodes.failure("ask the nodes", &error).message),
+            Some(_) | None => plain(&nodes.failure("query the nodes", &error).message),
         },
     )
 }

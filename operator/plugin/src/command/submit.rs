@@ -191,7 +191,7 @@ async fn create(connection: &Connection, mut request: PublishRequest) -> Result<
             Err(kube::Error::Api(status)) if status.code == 409 && status.reason == "AlreadyExists" => {
                 let there = connection.request(&name).await?;
                 if !is_final(&there) && !is_refused(&there) {
-                    tell(&format!("{name} asks for this already"));
+                    tell(&format!("{name} already requests this change"));
                     return Ok((name, false));
                 }
                 request.metadata.name = Some(format!("{content}-{number}"));
@@ -200,6 +200,6 @@ async fn create(connection: &Connection, mut request: PublishRequest) -> Result<
         }
     }
     Err(Kind::Refused.because(format!(
-        "this change was asked for {MOST_ALIKE} times, and every request is still there: delete some of {content}-…"
+        "this change was submitted {MOST_ALIKE} times, and every request still exists: delete some of {content}-…"
     )))
 }

@@ -45,7 +45,7 @@ pub(crate) async fn run(connection: &Connection, args: &Watch) -> Result<(), Fai
     loop {
         let next = watch.next().await;
         match next.map_err(|error| nodes.failure(&format!("watch {namespace}"), &error))? {
-            Watched::Ready(_) => tell(&format!("{QUIET}Watching {namespace}; Ctrl-C ends it{QUIET:#}")),
+            Watched::Ready(_) => tell(&format!("{QUIET}Watching {namespace}; press Ctrl-C to stop{QUIET:#}")),
             Watched::Reset(_) => tell(&format!(
                 "Changes may have been missed here: {KUBECTL_CONFMAN} audit shows them all"
             )),

@@ -44,7 +44,7 @@ pub(crate) async fn run(connection: &Connection, args: &Withdraw) -> Result<(), 
     let digest = digest_of(&object);
     if digest.is_empty() {
         delete(connection, &object).await?;
-        let told = || format!("{}: deleted; the cluster had not taken it\n", object.name_any());
+        let told = || format!("{}: deleted; the cluster had not accepted it\n", object.name_any());
         return connection.print(&object, told);
     }
     decide(connection, &object, Decision::Withdraw, &digest, &args.remark).await

@@ -237,7 +237,7 @@ impl Governed {
                     reason: PENDING.to_owned(),
                     action: format!("Ask for {request} as {who}"),
                     note: format!(
-                        "{who} asks for looser governance, publish request {request}: {}",
+                        "{who} requests looser governance, publish request {request}: {}",
                         asked.loosens
                     ),
                 }
@@ -251,13 +251,13 @@ impl Governed {
             let agreed = if agreed.is_empty() {
                 String::new()
             } else {
-                format!("; {} agreed", agreed.join(", "))
+                format!("; approved by {}", agreed.join(", "))
             };
             Happened {
                 is_warning: false,
                 reason: "Governed".to_owned(),
                 action: format!("Govern as {author} at {}", stamp.statement.time),
-                note: format!("{author} has changed what governs the cluster{agreed}"),
+                note: format!("{author} changed the cluster's governance{agreed}"),
             }
         });
         asked.into_iter().chain(governed).collect()
@@ -373,7 +373,7 @@ mod tests {
         let pending: PendingGovernance = serde_json::from_value(pending).expect("something pending");
         let mut waits = governed(None);
         waits.standing.pending = Some(pending.clone());
-        let asked = "user:ann asks for looser governance, publish request pr-7: more";
+        let asked = "user:ann requests looser governance, publish request pr-7: more";
         assert_eq!(told(&waits, json!({})), [asked]);
         assert_eq!(
             told(
@@ -391,7 +391,7 @@ mod tests {
         counted.agreed = agreed(&pending, &reviews, &[refused]);
         assert_eq!(
             told(&counted, json!({})),
-            ["user:ann has changed what governs the cluster; user:bob agreed"]
+            ["user:ann changed the cluster's governance; approved by user:bob"]
         );
         assert_eq!(told(&counted, json!({"governanceStamp": digest})), [""; 0]);
         assert_eq!(told(&governed(Some(Digest::of(b"others"))), json!({})), [""; 0]);

@@ -63,7 +63,7 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
         // Nobody has published anything alone: it only looks so in the record.
         "Published" => (
             "AlreadyPublished",
-            format!("{actor} asked for what version {version} says already: nothing has changed"),
+            format!("{actor} requested the value that version {version} already has: nothing has changed"),
         ),
         "Superseded" if version > 0 => (
             "AlreadyApplied",

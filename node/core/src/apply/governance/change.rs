@@ -57,7 +57,7 @@ pub(crate) fn create<V: StateView>(
     check_workflow_fits(context, wanted.path, governance.workflow, ancestors)?;
     if let Some(detail) = rules::looser_than_inherited(governance, ancestors) {
         Err(loosening(format!(
-            "{detail}; create it as its ancestors are, then ask for this"
+            "{detail}; create it with the inherited settings, then request this change"
         )))?;
     }
     rules::check_new_schema(context, actor, None, governance)?;
@@ -115,7 +115,9 @@ fn check_past<V: StateView>(
     let was = effective_retention(each(ancestors));
     let becomes = governance.history_retention.or(was);
     if let Some(detail) = rules::looser_retention(was, becomes) {
-        Err(loosening(format!("{detail}; create it without, then ask for this")))?;
+        Err(loosening(format!(
+            "{detail}; create it without that setting, then request this change"
+        )))?;
     }
     if has_past && governance.roles.values().any(|subjects| !subjects.is_empty()) {
         Err(loosening(format!(

@@ -51,7 +51,7 @@ fn check_change(change: &KeyChangeRef<'_>, most_bytes: usize) -> Result<(), (&'s
         }
         Operation::Delete | Operation::Rollback if has_value || has_draft => needs("value", "has no value"),
         Operation::Rollback if to_version.is_none() => needs("toVersion", "needs the version to go back to"),
-        Operation::Govern => needs("operation", "is asked for by changing the namespace"),
+        Operation::Govern => needs("operation", "is requested by changing the namespace"),
         Operation::Put | Operation::Delete | Operation::Rollback => Ok(()),
     }?;
     match change.value.map(|value| value.canonical_bytes().len()) {

@@ -39,7 +39,7 @@ pub(super) async fn run<K: Governed>(
             return Err(unread(decision, &address, digest, &how));
         }
         if !is_confirmed(decision, &address, digest)? {
-            return Err(Kind::Refused.because("nothing was decided"));
+            return Err(Kind::Refused.because("no review was submitted"));
         }
     }
     let person = Person::of(connection).await?;
@@ -85,7 +85,7 @@ fn verdict<K: Governed>(object: &K, person: &Person, decision: Decision, digest:
                 format!("{address}: you approved, and another admin must too; until then the old settings apply");
             return ControlFlow::Break(Ok(sentence));
         }
-        return ControlFlow::Continue(format!("{address} waits for the cluster to count it"));
+        return ControlFlow::Continue(format!("{address} is waiting for the cluster to record the review"));
     }
     if standing.pending.is_some() {
         return ControlFlow::Break(Err(Kind::Refused.because(format!(
@@ -97,13 +97,13 @@ fn verdict<K: Governed>(object: &K, person: &Person, decision: Decision, digest:
         .iter()
         .find(|found| found.type_ == "Stalled" && found.status == "True");
     match (decision, object.is_in_force()) {
-        (Decision::Approve, true) => ControlFlow::Break(Ok(format!("{address}: what it says is in force"))),
+        (Decision::Approve, true) => ControlFlow::Break(Ok(format!("{address}: its spec is applied"))),
         (Decision::Approve, false) => match stalled {
             Some(stalled) => ControlFlow::Break(Err(Kind::Refused.because(format!("{address}: {}", stalled.message)))),
-            None => ControlFlow::Continue(format!("{address} is decided, and not in force yet")),
+            None => ControlFlow::Continue(format!("{address} is reviewed, but not applied yet")),
         },
         (_, true) => ControlFlow::Break(Err(Kind::Refused.because(format!(
-            "{address}: its spec is already in force: others approved it, or it was edited"
+            "{address}: its spec is already applied: others approved it, or it was edited"
         )))),
         (_, false) => ControlFlow::Break(Ok(format!("{address}: rejected; the current settings still apply"))),
     }

@@ -86,7 +86,7 @@ fn fenced(language: &str, content: &str, room: &mut usize) -> Option<String> {
     *room -= shown.chars().count();
     let fence = "`".repeat(most_backticks(&shown).max(2) + 1);
     let cut = if shown.len() < content.len() {
-        "\nThe rest is cut.\n"
+        "\nThe rest is truncated.\n"
     } else {
         ""
     };

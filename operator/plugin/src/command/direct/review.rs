@@ -72,7 +72,7 @@ pub(in crate::command) async fn show(options: &Options, name: Option<&str>, anyo
         .output
         .print(&json!({"items": items}), || match (items.is_empty(), anyone) {
             (true, true) => "No request is open.\n".to_owned(),
-            (true, false) => "Nothing waits for you. --all lists what waits for others.\n".to_owned(),
+            (true, false) => "No request awaits your review. --all lists all open requests.\n".to_owned(),
             (false, _) => format!("{}\nRead one: {KUBECTL_CONFMAN} review REQUEST\n", table(&items)),
         })
 }
@@ -265,7 +265,7 @@ pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -
             return Err(unread(decision, &name, &digest, &how));
         }
         if !is_confirmed(decision, &name, &digest)? {
-            return Err(Kind::Refused.because("nothing was decided"));
+            return Err(Kind::Refused.because("no review was submitted"));
         }
     } else if decision != Decision::Withdraw {
         warnings::tell_all(&warnings::of_answer(&request.warnings));
@@ -295,7 +295,7 @@ async fn only_one(nodes: &Nodes, decision: Decision) -> Result<String, Failure> 
         "of yours is open"
     } else {
         filter.waiting_for_me = true;
-        "waits for you"
+        "awaits your review"
     };
     let mut items = open(nodes, filter).await?;
     let is_approved = |item: &PublishRequestItem| item.state == RequestState::Approved;

@@ -13,13 +13,15 @@ const REPAIR: &str = "reapply the chart confman; see docs/operations/installatio
 pub(super) async fn check(connection: &Connection, cluster: &ConfmanCluster, person: &Person) -> Vec<Finding> {
     let mut findings = probe(&Provider::new(connection, cluster, person)).await;
     findings.push(match condition(cluster, "AdmissionEnforced") {
-        Some(found) if found.status == "True" => Finding::ok("guards", "webhook and policies are as installed"),
+        Some(found) if found.status == "True" => {
+            Finding::ok("guards", "the admission webhook and policies match the chart")
+        }
         Some(found) => Finding::of_condition("guards", Status::Failed, found).fix(REPAIR),
         None => Finding::warning(
             "guards",
-            "the operator does not report whether webhook and policies are as installed",
+            "the operator has not reported the AdmissionEnforced condition",
         )
-        .fix("run the operator, and without --unguarded"),
+        .fix("check that the operator is running, without --unguarded"),
     });
     findings
 }

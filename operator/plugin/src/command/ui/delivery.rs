@@ -32,7 +32,7 @@ pub(super) async fn add(backend: &Backend, answer: Reply) -> Result<Reply, Probl
         return Ok(answer);
     }
     let (head, body) = answer.into_parts();
-    let broken = |error| Problem::new(ProblemType::NoLeader, format!("the answer broke off: {error}"));
+    let broken = |error| Problem::new(ProblemType::NoLeader, format!("the response was interrupted: {error}"));
     let body = body.collect().await.map_err(broken)?.to_bytes();
     Ok(match with_delivery(backend, &body).await {
         Some(members) => reply::json(StatusCode::OK, &members),

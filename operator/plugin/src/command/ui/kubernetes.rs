@@ -127,7 +127,7 @@ fn spec_of(change: &KeyChangeBody, plan: &PublishRequestView) -> Result<Value, P
     let is_secret = planned.map_or(plan.sensitive, |planned| planned.sensitive);
     if is_secret && (change.value.is_some() || change.text.is_some() || change.binary.is_some()) {
         let detail = format!(
-            "{} is a secret, which no object may hold; submit it as a draft",
+            "{} is a secret, which must not be stored in a Kubernetes object; submit it as a draft",
             change.key
         );
         return Err(Problem::new(ProblemType::ValidationFailed, detail).field("changes"));

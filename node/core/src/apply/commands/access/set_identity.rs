@@ -36,7 +36,7 @@ fn check_leaves_people(root: &Lineage, present: &Identity, wanted: &Identity) ->
     let admins = || roles.and_then(|roles| roles.get(&Role::Admin)).into_iter().flatten();
     if has_person(admins(), present) && !has_person(admins(), wanted) {
         let detail =
-            "no admin of / would be a person, and nobody could agree to anything there again: include one of them";
+            "no admin of / would be a person, and nobody could approve changes there again: include one of them";
         return Err(invalid("humans", detail));
     }
     Ok(())

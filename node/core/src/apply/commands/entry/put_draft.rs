@@ -46,7 +46,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
         let limit = Draft::MAX_CONTRIBUTORS;
         Err(invalid(
             "draft",
-            format!("{limit} people have written to it; begin it anew"),
+            format!("{limit} people have written to it; delete the draft and create a new one"),
         ))?;
     }
     let draft = Draft {

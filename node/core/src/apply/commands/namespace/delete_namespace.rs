@@ -68,7 +68,7 @@ fn check_loosens_nothing(namespace: &ConfigNamespace, lineage: &Lineage, now: Ti
     }
     let (loosened, path) = (Loosening::in_a_line(&loosened), &namespace.path);
     Err(rules::loosening(format!(
-        "{loosened}, if {path} is deleted; ask for that first, then delete it"
+        "{loosened}, if {path} is deleted; request that change first, then delete it"
     )))
 }
 

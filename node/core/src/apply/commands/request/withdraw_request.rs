@@ -19,9 +19,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
     let mut request = context.request(&command.request_id)?;
     let (caller, comment) = match &command.cause {
         // The courier says so, and ends nothing that came by no object.
-        WithdrawCause::ObjectDeleted if request.object.is_none() => {
-            Err(invalid("cause", "no object has asked for this request"))?
-        }
+        WithdrawCause::ObjectDeleted if request.object.is_none() => Err(invalid(
+            "cause",
+            "this request was not submitted through a Kubernetes object",
+        ))?,
         WithdrawCause::ObjectDeleted => (None, Some(OBJECT_DELETED)),
         WithdrawCause::ByRequester(signed) => {
             verify_review(context, signed, &request, Decision::Withdraw)?;
