@@ -1611,9 +1611,9 @@ spec:
                     - url
                     type: object
                     x-kubernetes-validations:
-                    - message: claimName names the volume that is mounted at the folder of a file:/// url, and belongs to no other url
+                    - message: claimName names the volume that is mounted at the directory of a file:/// url, and is not allowed with other urls
                       rule: self.url.startsWith('file:') == has(self.claimName)
-                    - message: url must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX or file:///FOLDER
+                    - message: url must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX or file:///DIRECTORY
                       rule: self.url.matches('^((s3://[^/]+|gs://[^/]+|az://[a-z0-9-]+(@[a-z0-9]+[.]blob[.]core[.]windows[.]net)?)(/.*)?|file:///.+)$')
                     - message: 'url names no storage account: write az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX, or put AZURE_STORAGE_ACCOUNT_NAME in the Secret of credentialsSecretRef'
                       rule: has(self.credentialsSecretRef) || !self.url.matches('^az://[^@/]*(/.*)?$')
@@ -2048,7 +2048,9 @@ spec:
                     nullable: true
                     type: integer
                   maxWatches:
-                    description: 'Maximum concurrent streams and long polls, including the operator''s. Default: 16384.'
+                    description: |-
+                      Maximum concurrent streams and long polls, including the operator's. Default: 16 per MiB of the
+                      container's memory limit, at most 16384.
                     format: int64
                     maximum: 1000000.0
                     minimum: 2.0
@@ -3074,9 +3076,9 @@ spec:
                     - url
                     type: object
                     x-kubernetes-validations:
-                    - message: claimName names the volume that is mounted at the folder of a file:/// url, and belongs to no other url
+                    - message: claimName names the volume that is mounted at the directory of a file:/// url, and is not allowed with other urls
                       rule: self.url.startsWith('file:') == has(self.claimName)
-                    - message: url must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX or file:///FOLDER
+                    - message: url must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX or file:///DIRECTORY
                       rule: self.url.matches('^((s3://[^/]+|gs://[^/]+|az://[a-z0-9-]+(@[a-z0-9]+[.]blob[.]core[.]windows[.]net)?)(/.*)?|file:///.+)$')
                     - message: 'url names no storage account: write az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX, or put AZURE_STORAGE_ACCOUNT_NAME in the Secret of credentialsSecretRef'
                       rule: has(self.credentialsSecretRef) || !self.url.matches('^az://[^@/]*(/.*)?$')

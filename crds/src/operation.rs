@@ -175,7 +175,8 @@ pub struct NodeLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 1_000_000))]
     pub max_connections_per_address: Option<i64>,
-    /// Maximum concurrent streams and long polls, including the operator's. Default: 16384.
+    /// Maximum concurrent streams and long polls, including the operator's. Default: 16 per MiB of the
+    /// container's memory limit, at most 16384.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 2, max = 1_000_000))]
     pub max_watches: Option<i64>,

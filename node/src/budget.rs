@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use confman_api::limits;
+
 const MIB: usize = 1 << 20;
 
 /// How much memory a node may use, and the share of each large consumer.
@@ -53,6 +55,11 @@ impl MemoryBudget {
         self.limit / 16
     }
 
+    /// The default for concurrent streams and long polls. A long poll with its connection takes up to 50 KiB.
+    pub fn watches(self) -> usize {
+        limits::WATCHES.value.min(self.limit / (64 << 10))
+    }
+
     /// The sizes of the store. Write buffers only shrink: larger ones would lengthen the replay after a crash.
     pub fn store(self) -> confman_store::Options {
         let default = confman_store::Options::default();
@@ -89,8 +96,6 @@ fn cgroup_limit(cgroups: &str, mount: &Path) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use confman_api::limits;
-
     use super::*;
 
     fn limit(cgroups: &str, files: &[(&str, &str)]) -> Option<u64> {
@@ -126,5 +131,11 @@ mod tests {
         assert_eq!(MemoryBudget::default().bodies(), limits::BODIES.value);
         assert_eq!(MemoryBudget::default().store(), confman_store::Options::default());
         assert!(MemoryBudget::new(1).bodies() >= 2 * limits::BODY.value);
+    }
+
+    #[test]
+    fn a_small_container_admits_fewer_watches() {
+        let watches = |mib: u64| MemoryBudget::new(mib << 20).watches();
+        assert_eq!([256, 512, 1024, 4096].map(watches), [4_096, 8_192, 16_384, 16_384]);
     }
 }

@@ -68,7 +68,7 @@ limits! {
     REQUESTS = "requests", 2_048, "requests", "Most concurrent requests per port, at most three quarters of them from one address. As many again may be in a long wait, half of them from one address.";
     STREAMS = "streams", 256, "requests", "Most concurrent requests per connection (HTTP/2).";
     LONG_POLL = "long-poll", 60_000, "ms", "Longest `wait` of a read, on top of the time for one request.";
-    WATCHES = "watches", 16_384, "watches", "Most concurrent streams and long polls per node (`--max-watches`).";
+    WATCHES = "watches", 16_384, "watches", "Most concurrent streams and long polls per node (`--max-watches`); 16 per MiB if the memory limit is under 1 GiB.";
     WATCHES_OF_ONE = "watches-of-one", WATCHES.value / 4 * 3, "watches", "Most of them for one principal: three quarters (`--max-watches-per-principal`).";
     WATCH_VALUE = "watch-value", 64 * 1024, "bytes", "Largest value that a stream carries; larger ones must be fetched separately.";
     HEARTBEAT = "heartbeat", 15_000, "ms", "Heartbeat interval of an idle stream.";

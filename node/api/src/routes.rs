@@ -281,7 +281,7 @@ routes! {
     SpringLabelled: Public Get "/spring/{root}/{application}/{profiles}/{label}", Known,
         "The same, with the label `main` or `master`", NONE,
         success: Success::Json("the environment", &["SpringEnvironment"]);
-    OpenApi: Public Get "/api/v1/openapi.json", Open, "Returns this OpenAPI document", NONE;
+    OpenApi: Public Get "/api/v1/openapi.json", Open, "Returns this `OpenAPI` document", NONE;
     Health: Public Get "/health", Open, "Liveness probe; never depends on a quorum", NONE,
         success: Success::Json("it works", &["HealthView"]);
     Ready: Public Get "/health/ready", Open, "Readiness probe", READY,

@@ -93,9 +93,9 @@ pub struct RunArgs {
     /// Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free.
     #[arg(long, env = "CONFMAN_MAX_CONNECTIONS_PER_ADDRESS", value_parser = count(1))]
     pub max_connections_per_address: Option<usize>,
-    /// Maximum concurrent streams and long polls.
-    #[arg(long, env = "CONFMAN_MAX_WATCHES", default_value_t = limits::WATCHES.value, value_parser = count(2))]
-    pub max_watches: usize,
+    /// Maximum concurrent streams and long polls. Default: 16 per MiB of the memory limit, at most 16384.
+    #[arg(long, env = "CONFMAN_MAX_WATCHES", value_parser = count(2))]
+    pub max_watches: Option<usize>,
     /// Maximum concurrent streams and long polls of one principal, such as all pods of a `ServiceAccount`. Default: three
     /// quarters of `--max-watches`.
     #[arg(long, env = "CONFMAN_MAX_WATCHES_PER_PRINCIPAL", value_parser = count(1))]

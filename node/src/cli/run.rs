@@ -76,6 +76,7 @@ fn options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
     webhooks.addresses.own.extend(local_ipv6_networks());
     let memory = args.memory_limit.map_or_else(MemoryBudget::detect, MemoryBudget::new);
     tracing::info!(bytes = memory.limit(), "memory budget");
+    let max_watches = args.max_watches.unwrap_or(memory.watches());
     NodeOptions {
         data_dir: args.data_dir,
         http_address: args.http_address,
@@ -95,8 +96,8 @@ fn options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
             per_address: args.max_connections_per_address,
         },
         watch_limits: WatchLimits {
-            total: args.max_watches,
-            per_principal: args.max_watches_per_principal.unwrap_or(args.max_watches * 3 / 4),
+            total: max_watches,
+            per_principal: args.max_watches_per_principal.unwrap_or(max_watches * 3 / 4),
         },
         api_keys: ApiKeySource::Folder(args.api_keys_dir),
         service_account_issuer_dir: args.service_account_issuer_dir,

@@ -121,8 +121,8 @@ fn check_past<V: StateView>(
     }
     if has_past && governance.roles.values().any(|subjects| !subjects.is_empty()) {
         Err(loosening(format!(
-            "{} existed before and its history is kept, which the roles would open; create it without roles, then ask \
-             for them",
+            "{} existed before and its history is kept, which the roles would open; create it without roles, then \
+             request them",
             wanted.path
         )))?;
     }

@@ -477,8 +477,7 @@ pub(crate) fn check_root_admins<'a>(
         ));
     }
     if !has_person(admins.iter().copied(), identity) {
-        let detail = "only machines given, which agree to nothing: name a person or a group of people too";
-        // Refusals are stored with idempotency keys, so clusters without a preset keep their text.
+        let detail = "only machines given, which cannot approve: add a person or a group of people";
         let reason = identity.preset.and_then(|_| identity.explain_non_person(admins));
         let reason = reason.map(|reason| format!(". {reason}")).unwrap_or_default();
         return Err(invalid(field, format!("{detail}{reason}")));
