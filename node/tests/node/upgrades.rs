@@ -133,6 +133,13 @@ async fn the_release_is_upgraded_under_load_and_takes_change_sets_once_its_versi
     let refused = ada.post("/publish-requests", &set).await;
     refused.assert_status(409);
     assert!(refused.text.contains("cluster version"), "{}", refused.text);
+    // Nor could it undo or schedule.
+    for (field, value) in [("undoWindow", "1h"), ("publishAt", "2100-01-01T00:00:00Z")] {
+        let request = json!({"namespace": "/db", "key": "host", "value": "db-1", field: value});
+        let refused = ada.post("/publish-requests", &request).await;
+        refused.assert_status(409);
+        assert!(refused.text.contains("cluster version"), "{}", refused.text);
+    }
 
     roll(&mut cluster, Path::new(PROGRAM), "0").await;
     expect_versions(&cluster, 2, 2).await;

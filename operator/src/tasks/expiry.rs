@@ -1,5 +1,7 @@
 //! Removes decided requests once their time is over, where their cluster says so. The record is in the log.
 
+use std::time::Duration;
+
 use confman_crds::{ConfmanCluster, Requests};
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Preconditions};
@@ -18,15 +20,10 @@ pub async fn remove(context: &Context, cluster: &ConfmanCluster) -> Result<(), E
         return Ok(());
     };
     let now = jiff::Timestamp::now();
-    let is_over = |seen: &RequestSummary| {
-        let finished = seen.finished_at();
-        let is_old = finished.is_some_and(|at| now.duration_since(at).unsigned_abs() >= ttl && at <= now);
-        is_old && !seen.is_tracked() && !seen.is_undoable(now)
-    };
     let (known, names) = (&context.known, Some(Names::of(cluster)));
     let over = known
         .requests
-        .state_filter(|seen| is_over(seen) && known.cluster_of(seen) == names);
+        .state_filter(|seen| is_expired(seen, ttl, now) && known.cluster_of(seen) == names);
     for seen in over.iter().take(AT_ONCE) {
         let params = DeleteParams::default().preconditions(Preconditions {
             uid: seen.uid(),
@@ -35,11 +32,43 @@ pub async fn remove(context: &Context, cluster: &ConfmanCluster) -> Result<(), E
         let (namespace, name) = (seen.namespace().unwrap_or_default(), seen.name_any());
         let api = context.api::<RequestSummary>(&namespace);
         match api.delete(&name, &params).await {
-            Ok(_) => tracing::info!(namespace, name, "removed: it was decided long ago"),
+            Ok(_) => tracing::info!(namespace, name, "deleted an expired request"),
             // Somebody was faster, or it has changed: then it is looked at again.
             Err(kube::Error::Api(answer)) if [404, 409].contains(&answer.code) => {}
             Err(error) => return Err(Error::kubernetes("remove a decided request")(error)),
         }
     }
     Ok(())
+}
+
+fn is_expired(seen: &RequestSummary, ttl: Duration, now: jiff::Timestamp) -> bool {
+    let finished = seen.finished_at();
+    let is_old = finished.is_some_and(|at| now.duration_since(at).unsigned_abs() >= ttl && at <= now);
+    is_old && !seen.is_tracked() && !seen.is_undoable(now)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_request_outlives_its_ttl_while_it_can_be_undone() {
+        let expired = |now: &str, undone: Option<serde_json::Value>| {
+            let status = json!({
+                "state": "Published",
+                "recorded": [{"time": "2030-01-01T10:00:00Z"}],
+                "undoUntil": "2030-01-01T11:00:00Z",
+                "undone": undone,
+            });
+            let object = json!({"metadata": {"name": "workers"}, "status": status});
+            let seen = serde_json::from_str(&object.to_string()).expect("a request");
+            is_expired(&seen, Duration::from_mins(1), now.parse().expect("a time"))
+        };
+        assert!(!expired("2030-01-01T10:30:00Z", None));
+        assert!(expired("2030-01-01T10:30:00Z", Some(json!({}))));
+        assert!(!expired("2030-01-01T10:00:30Z", Some(json!({}))));
+        assert!(expired("2030-01-01T11:00:01Z", None));
+    }
 }

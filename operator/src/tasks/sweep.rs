@@ -107,7 +107,7 @@ async fn sweep(context: &Shared, cluster: &ConfmanCluster) {
         Err(error) => failed("deleted namespaces", Error::node("list namespaces")(error)),
     }
     if let Err(error) = expiry::remove(context, cluster).await {
-        failed("requests that were decided long ago", error);
+        failed("expired requests", error);
     }
 }
 
