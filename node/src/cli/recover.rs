@@ -31,7 +31,9 @@ pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
             let Some(folder) = &args.verify_in else {
                 continue;
             };
-            match verify(&args.backup_url, &backup, folder).await {
+            let scratch = tempfile::tempdir_in(folder);
+            let scratch = scratch.context("--verify-in must name an existing, writable directory")?;
+            match verify(&args.backup_url, &backup, scratch).await {
                 Ok(events) => writeln!(out, "  can be restored; its {events} audit events verify")?,
                 Err(error) => {
                     useless += 1;
@@ -44,9 +46,8 @@ pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
     })
 }
 
-/// Restores `backup` into a folder below `folder`, which is removed again; how many audit events it has.
-async fn verify(source: &Destination, backup: &BackupView, folder: &Path) -> anyhow::Result<u64> {
-    let folder = tempfile::tempdir_in(folder).context("cannot create a directory for it")?;
+/// Restores `backup` into `folder`, which is removed again; how many audit events it has.
+async fn verify(source: &Destination, backup: &BackupView, folder: tempfile::TempDir) -> anyhow::Result<u64> {
     let new = NewCluster {
         cluster_id: ClusterId::parse(&uuid::Uuid::new_v4().to_string())?,
         address: "nowhere:1".to_owned(),
@@ -196,7 +197,8 @@ fn report(args: &NewClusterArgs, rebuilt: &Rebuilt) -> anyhow::Result<()> {
     writeln!(
         out,
         "{} is the volume of the first node of cluster {}:\n  kept:    everything up to log index {} of cluster {}\n  goes on: at log index {}, as node {}\nopen \
-         publish requests were withdrawn. Start this node with the new cluster id, then add the others with empty volumes.",
+         publish requests were withdrawn. Without the operator, start this node with the new cluster ID, then add the others with \
+         empty volumes.",
         args.data_dir.display(),
         args.cluster_id,
         rebuilt.kept_index,

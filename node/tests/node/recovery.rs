@@ -341,6 +341,13 @@ async fn a_damaged_backup_is_refused_and_so_is_one_that_nobody_made() {
         assert_says(&verified, "CANNOT BE RESTORED");
         std::fs::write(&path, sound).expect("it can be written");
     }
+    let mut misplaced = Command::new(PROGRAM);
+    misplaced.args(["backups", "--backup-url", &place, "--verify-in"]);
+    let misplaced = misplaced.arg(backups.path().join("missing")).output();
+    let misplaced = misplaced.expect("the program runs");
+    assert!(!misplaced.status.success());
+    assert_says(&misplaced, "--verify-in");
+    assert!(!text(&misplaced).contains("CANNOT BE RESTORED"), "the backup is sound");
     assert_succeeded(&confman_node(&new, &["restore", "--backup-url", &place], &[]));
 }
 

@@ -110,7 +110,7 @@ pub(crate) fn standing(object: &PublishRequest) -> String {
         Some(status) if status.state.is_some() => {
             format!("{name} is {}, {} approvals", state(object), approvals(status))
         }
-        Some(_) | None => format!("{name} is not accepted by the cluster yet"),
+        Some(_) | None => format!("{name} is waiting for the operator"),
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::ConfigValue;
-use confman_crds::{ConfigSet, PublishRequest};
+use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest};
 use confman_translate::config_set;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
@@ -29,13 +29,20 @@ impl View {
     /// Of the namespace with this object name or path.
     pub(crate) async fn read(connection: &Connection, name: &str) -> Result<Self, Failure> {
         let place = Place::find(connection, name).await?;
-        let nodes = Nodes::at(connection, &place).await?;
         let (path, object) = match place.key {
             Some(_) => (place.as_namespace()?, None),
-            None => (place.namespace, place.object.map(|(name, _)| name)),
+            None => (place.namespace.clone(), place.object.clone().map(|(name, _)| name)),
         };
-        let view = Self::of_nodes(&nodes, path).await?;
-        Ok(Self { object, ..view })
+        let read = async { Self::of_nodes(&Nodes::at(connection, &place).await?, path).await };
+        match read.await {
+            Ok(view) => Ok(Self { object, ..view }),
+            Err(mut failure) => {
+                if let Some(name) = object {
+                    failure.message.extend(why_not_ready(connection, &name).await);
+                }
+                Err(failure)
+            }
+        }
     }
 
     /// Of the namespace at `path`, without Kubernetes.
@@ -96,4 +103,19 @@ impl View {
         let changes: Vec<Value> = changes.iter().map(change).collect();
         about.request(json!({"namespaceRef": {"name": object}, "changes": changes}))
     }
+}
+
+/// A line to add to a failure, if the `ConfigNamespace` says why it is not ready.
+async fn why_not_ready(connection: &Connection, name: &str) -> Option<String> {
+    let namespaces = connection.list::<ConfigNamespace>().await.ok()?;
+    let status = namespaces
+        .into_iter()
+        .find(|object| object.name_any() == name)?
+        .status?;
+    let mut conditions = status.conditions.into_iter();
+    let ready = conditions.find(|condition| condition.type_ == "Ready" && condition.status != "True")?;
+    Some(format!(
+        "\nConfigNamespace {name} is not Ready: {}: {}",
+        ready.reason, ready.message
+    ))
 }

@@ -41,7 +41,7 @@ async fn another_admin_decides_about_looser_governance_after_reading_it() {
         "{code:?} {screen}"
     );
     let shown = answer("kubectl confman approve cluster/demo --context bob");
-    assert_shows(&shown, 4, &["nothing at cluster/demo waits"]);
+    assert_shows(&shown, 4, &["cluster/demo has no pending governance change"]);
 
     // One editor more, whom nobody wants.
     ask_for(

@@ -42,6 +42,18 @@ async fn an_import_is_one_request_and_its_export_is_equal() {
         &["1 unchanged; nothing was submitted"],
     );
 
+    let not_ready = run(r#"cluster=$(kubectl --context admin get confmanclusters -o name) &&
+        kubectl --context admin create -f - <<END &&
+{"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"name": "orphan"},
+ "spec": {"path": "/missing/orphan", "clusterRef": {"name": "${cluster#*/}"}}}
+END
+        kubectl --context admin wait confignamespace/orphan --for condition=Ready=false &&
+        kubectl confman import orphan --from-file app.env --credentials skip"#);
+    assert!(
+        not_ready.0.contains("ConfigNamespace orphan is not Ready: "),
+        "{not_ready:?}"
+    );
+
     // `/` has no ConfigNamespace, so it is reached over HTTP even though there is a kubeconfig.
     let direct = |line: &str| run(&format!("export CONFMAN_API_KEY={KEY}; {line}"));
     let export = "KUBECONFIG=/nowhere kubectl-confman export /teams/payments --format dotenv";

@@ -42,7 +42,9 @@ pub enum FetchError {
         there: String,
     },
     /// It is unclear which is meant.
-    #[error("there are backups of several clusters, {clusters}: say which one with --from-cluster-id")]
+    #[error(
+        "there are backups of several clusters, {clusters}: choose one with spec.restoreFrom.clusterId or --from-cluster-id"
+    )]
     Several {
         /// Their ids.
         clusters: String,

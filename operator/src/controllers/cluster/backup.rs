@@ -65,7 +65,8 @@ fn is_wanted(cluster: &ConfmanCluster, answers: &[Option<NodeStatus>], now: Time
 /// Whether backups are taken as the spec wants; none where it wants none.
 pub(super) fn condition(cluster: &ConfmanCluster, answers: &[Option<NodeStatus>], now: Timestamp) -> Option<Wanted> {
     let interval = cluster.spec.backup.as_ref()?.interval_seconds;
-    if let Some(Err(error)) = cluster.annotations().get(AFTER).map(|text| Timestamp::parse(text)) {
+    let after = cluster.annotations().get(AFTER).map(|text| Timestamp::parse(text));
+    if let Some(Err(error)) = &after {
         return Some(Wanted::new(
             CONDITION,
             "False",
@@ -90,12 +91,25 @@ pub(super) fn condition(cluster: &ConfmanCluster, answers: &[Option<NodeStatus>]
             "the nodes know of none since they started".to_owned(),
         );
     };
+    if let Some(Ok(after)) = after
+        && newest < after
+        && is_pending(after, now)
+    {
+        let message = format!("a backup after {after} is requested; the newest backup is of {newest}");
+        return said("Unknown", "Pending", message);
+    }
     let age = Duration::from_millis(u64::try_from(now.as_millis() - newest.as_millis()).unwrap_or(0));
     let limit = Duration::from_secs(u64::try_from(interval).unwrap_or(0)) + SLACK;
     if interval > 0 && age > limit {
         return said("False", "TooOld", format!("the newest backup is of {newest}"));
     }
     said("True", "Taken", format!("the newest backup is of {newest}"))
+}
+
+/// Whether a backup that is requested for `after` is due. The clock of whoever set it may be a little ahead.
+fn is_pending(after: Timestamp, now: Timestamp) -> bool {
+    let apart = Duration::from_millis(now.as_millis().abs_diff(after.as_millis()));
+    apart < if after <= now { ASKED_LATELY } else { BETWEEN_TWO }
 }
 
 /// `BackupsPruned=False` while old backups cannot be deleted. It is never true: nodes of 0.1.0 do not report pruning.
@@ -167,6 +181,17 @@ mod tests {
         assert!(!wanted(None, Some(11), 12));
         assert!(!wanted(None, None, 9), "not before its time");
         assert!(!wanted(None, None, 80), "nodes that restarted have forgotten it");
+        let reason = |last: i64, now: i64| {
+            let mut status = answer(None, None);
+            status.backup.last_at = Some(at(last));
+            let found = condition(&cluster("1970-01-01T00:10:00Z"), &[Some(status)], at(now));
+            found.expect("it has backups").reason
+        };
+        assert_eq!(reason(9, 10), "Pending");
+        assert_eq!(reason(8, 9), "Pending", "the user's clock may be ahead");
+        for (last, now) in [(11, 12), (1, 2), (9, 80)] {
+            assert_eq!(reason(last, now), "Taken");
+        }
         let told = condition(&cluster("now"), &[], at(11)).expect("it has backups");
         assert_eq!(told.reason, "InvalidTime");
     }
