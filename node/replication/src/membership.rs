@@ -52,6 +52,17 @@ pub struct View<LogId> {
     pub last_log_index: u64,
 }
 
+/// What a node says about its volume.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Found {
+    /// The ID on it.
+    pub id: NodeId,
+    /// True without a log, a vote and state.
+    pub is_empty: bool,
+    /// The node that it last voted for or followed.
+    pub voted_for: Option<NodeId>,
+}
+
 /// What to do next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
@@ -151,6 +162,16 @@ pub fn unchanged<C: RaftTypeConfig>(view: &View<LogIdOf<C>>) -> Precondition<C> 
 }
 
 impl<LogId> View<LogId> {
+    /// Whether `found` may join as if its volume were empty.
+    ///
+    /// A leader replicates to a learner before the learner's membership is committed. If the next leader drops that entry, the
+    /// node is left with a log and no membership. Node IDs are random, so a vote for one of this cluster's nodes shows that the
+    /// log is this cluster's. A removed node never joins: an old copy of its volume has forgotten what it promised since.
+    pub fn counts_as_empty(&self, found: Found, was_removed: impl Fn(NodeId) -> bool) -> bool {
+        let is_ours = |id| self.members.contains_key(&id) || was_removed(id);
+        !was_removed(found.id) && (found.is_empty || found.voted_for.is_some_and(is_ours))
+    }
+
     /// Whether the node `id`, found at `address` with a volume that `is_empty` or not, may join.
     pub fn admission(&self, id: NodeId, address: &str, is_empty: bool, max_members: usize) -> Admission {
         if self.voters().contains(&id) {
@@ -356,6 +377,28 @@ mod tests {
             view.members.insert(4, seen("d", 10, NOW));
         });
         assert_eq!(joins.next(), Step::Rest);
+    }
+
+    #[test]
+    fn a_volume_counts_as_empty_if_only_this_cluster_wrote_to_it_and_its_node_was_never_removed() {
+        const REMOVED: NodeId = 9;
+        let may_join = |id, is_empty, voted_for| {
+            three().counts_as_empty(
+                Found {
+                    id,
+                    is_empty,
+                    voted_for,
+                },
+                |id| id == REMOVED,
+            )
+        };
+        assert!(may_join(4, true, None));
+        assert!(may_join(4, false, Some(2)));
+        assert!(may_join(4, false, Some(REMOVED)));
+        assert!(!may_join(4, false, None));
+        assert!(!may_join(4, false, Some(4)), "it led another cluster");
+        assert!(!may_join(REMOVED, true, None));
+        assert!(!may_join(REMOVED, false, Some(2)));
     }
 
     #[test]

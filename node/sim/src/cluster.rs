@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman_replication::leader::await_change;
+use confman_replication::membership::Found;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{Config, RaftMetrics};
 use parking_lot::Mutex;
@@ -138,12 +139,16 @@ impl Cluster {
         }
     }
 
-    /// Who is at `address`, and whether it has an empty volume; none if nobody runs there.
-    pub fn who_is_at(&self, address: &str) -> Option<(NodeId, bool)> {
+    /// Who is at `address`; none if nobody runs there.
+    pub fn who_is_at(&self, address: &str) -> Option<Found> {
         let inner = self.inner.lock();
         let place = inner.places.get(address)?;
-        inner.processes.contains_key(&place.id).then_some(())?;
-        Some((place.id, place.volume.is_blank()))
+        let metrics = inner.processes.get(&place.id)?.metrics();
+        Some(Found {
+            id: place.id,
+            is_empty: place.volume.is_blank(),
+            voted_for: (metrics.current_term > 0).then_some(metrics.vote.leader_id.node_id),
+        })
     }
 
     /// Starts the member at `address`, and somebody new there if the old one's volume is damaged; false if its volume does

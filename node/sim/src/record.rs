@@ -6,12 +6,13 @@ use std::hash::{DefaultHasher, Hasher as _};
 use std::sync::Arc;
 use std::time::Duration;
 
+use openraft::EntryPayload;
 use parking_lot::Mutex;
 
 use crate::invariants::{Ending, Invariant, Violation, every_invariant};
-use crate::model::Entry;
 #[doc(hidden)]
 pub use crate::model::{AppliedEntry, Event};
+use crate::model::{Entry, NodeId};
 use crate::runtime;
 
 /// The record of a run; clones are the same one.
@@ -63,6 +64,12 @@ impl Record {
     /// The entries that were applied anywhere, in order.
     pub fn log(&self) -> Vec<Entry> {
         self.inner.lock().log.values().cloned().collect()
+    }
+
+    /// Whether a committed membership ever had `id`.
+    pub fn was_member(&self, id: NodeId) -> bool {
+        let has_it = |entry: &Entry| matches!(&entry.payload, EntryPayload::Membership(membership) if membership.get_node(&id).is_some());
+        self.inner.lock().log.values().any(has_it)
     }
 
     /// The last index that was applied anywhere.

@@ -321,6 +321,7 @@ impl super::service::bootstrap_server::Bootstrap for Bootstrap {
             term: metrics.current_term,
             cluster_version: SUPPORTED_CLUSTER_VERSION.into(),
             kept_index: self.kept_by(request.node_id),
+            voted_for: (metrics.current_term > 0).then_some(metrics.vote.leader_id.node_id),
         };
         Ok(Response::new(Frame::of(&response)))
     }

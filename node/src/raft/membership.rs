@@ -18,7 +18,7 @@ use bytes::Bytes;
 use confman_api::limits;
 use confman_core::principal::Principal;
 use confman_replication::leader::retry_after;
-use confman_replication::membership::{self as plan, Admission, CHANGE_TIMEOUT, QUORUM_WAIT, Removal, Step};
+use confman_replication::membership::{self as plan, Admission, CHANGE_TIMEOUT, Found, QUORUM_WAIT, Removal, Step};
 use confman_replication::progress::has_quorum;
 use confman_store::types::{LogId, NodeId};
 use confman_store::{Member, StateReader, TypeConfig};
@@ -133,7 +133,7 @@ impl Membership {
     }
 
     async fn add(&self, view: &View, address: &str) -> Result<Changed, MembershipError> {
-        let found = self.who_is_at(address).await;
+        let found = self.who_is_at(view, address).await;
         let found = found.map_err(|reason| MembershipError::Refused(format!("{address} cannot join: {reason}")))?;
         let id = found.node_id;
         match view.admission(id, address, found.empty, limits::MEMBERS.value) {
@@ -223,9 +223,8 @@ impl Membership {
         })
     }
 
-    /// The node at `address`. One that was removed is not empty, whatever its volume says: an early copy of it has forgotten
-    /// what the node has voted and acknowledged since.
-    async fn who_is_at(&self, address: &str) -> Result<HelloResponse, String> {
+    /// The node at `address`, where `empty` says whether its volume lets it join.
+    async fn who_is_at(&self, view: &View, address: &str) -> Result<HelloResponse, String> {
         let found = ask_who(&self.inner.peers, address, Bytes::new()).await?;
         let needed = self.inner.state.cluster_version();
         if found.understood() < needed {
@@ -235,7 +234,12 @@ impl Membership {
                 found.understood()
             ));
         }
-        let empty = found.empty && !self.inner.state.was_removed(found.node_id);
+        let volume = Found {
+            id: found.node_id,
+            is_empty: found.empty,
+            voted_for: found.voted_for,
+        };
+        let empty = view.counts_as_empty(volume, |id| self.inner.state.was_removed(id));
         Ok(HelloResponse { empty, ..found })
     }
 

@@ -199,6 +199,52 @@ async fn a_removed_member_never_joins_again_though_its_volume_forgot_that_it_was
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_node_joins_although_its_first_join_was_replicated_to_it_and_never_committed() {
+    let mut cluster = running(Settings::nodes(3).with_spares(1)).await;
+    let leader = cluster.leader().await;
+    cluster.start_node(3);
+    eventually("the spare node answers", async || cluster.status(3).await).await;
+    let followers = [(leader + 1) % 3, (leader + 2) % 3];
+    for node in followers {
+        cluster.kill(node);
+    }
+    // The admin API would check for a quorum first.
+    let (courier, add) = (cluster.courier(leader), Some(cluster.peer_address(3)));
+    let add = MembershipBody { add, remove: None };
+    let uncommitted = tokio::spawn(async move { courier.change_membership(&add).await.is_ok() });
+    eventually("the spare node has log entries", async || {
+        let status = cluster.status(3).await.map_err(|error| error.to_string())?;
+        (status.last_log_index > 0).then_some(()).ok_or(format!("{status:?}"))
+    })
+    .await;
+    uncommitted.abort();
+    cluster.kill(leader);
+    for node in followers {
+        cluster.start_node(node);
+    }
+    cluster.wait_ready(followers[0]).await;
+    let add = json!({"add": cluster.peer_address(3)});
+    cluster.api(followers[0]).post(MEMBERSHIP, add).until(200, "").await;
+    cluster.wait_ready(3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_with_another_history_under_the_same_cluster_id_does_not_join() {
+    let mut cluster = running(Settings::nodes(1).with_spares(1)).await;
+    let mut other = Cluster::prepare_with_id(Settings::nodes(1), cluster.id.as_str());
+    other.start_node(0);
+    let mut other = other.ready(|_| {}).await;
+    other.kill(0);
+    let copied = Command::new("cp")
+        .arg("-a")
+        .args([other.data_folder(0), cluster.data_folder(1)])
+        .status();
+    assert!(copied.expect("cp runs").success());
+    cluster.start_node(1);
+    wait_refused(&cluster, 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_lost_its_volume_comes_back_under_another_id_by_itself() {
     let mut cluster = running(Settings::nodes(3).direct_writes().early_snapshots()).await;
     let writer = Writer::start(&cluster);

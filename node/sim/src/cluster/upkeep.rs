@@ -45,12 +45,13 @@ async fn step(cluster: &Cluster, process: &Process, view: &View) {
         }
         Step::AskSilent { members } => {
             for (id, address) in members {
-                let Some((found, is_empty)) = cluster.who_is_at(&address) else {
+                let Some(found) = cluster.who_is_at(&address) else {
                     continue;
                 };
-                let change = match view.replacement(id, found, is_empty) {
+                let was_removed = |id| !view.members.contains_key(&id) && cluster.record.was_member(id);
+                let change = match view.replacement(id, found.id, view.counts_as_empty(found, was_removed)) {
                     Replacement::Member | Replacement::NotEmpty => continue,
-                    Replacement::AddLearner => ChangeMembers::AddNodes([(found, Member { address })].into()),
+                    Replacement::AddLearner => ChangeMembers::AddNodes([(found.id, Member { address })].into()),
                     Replacement::RemoveLost => ChangeMembers::RemoveNodes([id].into()),
                 };
                 submit(process, view, change).await;

@@ -56,7 +56,7 @@ impl Membership {
     /// Lets whoever is found empty at the address of a silent member join; a learner that is gone ends first.
     async fn replace_lost(&self, view: &View, silent: BTreeMap<NodeId, String>) -> Result<(), MembershipError> {
         for (id, address) in silent {
-            let Ok(found) = self.who_is_at(&address).await else {
+            let Ok(found) = self.who_is_at(view, &address).await else {
                 continue;
             };
             let replacement = view.replacement(id, found.node_id, found.empty);
