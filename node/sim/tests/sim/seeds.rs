@@ -55,6 +55,10 @@ fn no_invariant_is_violated_whatever_the_seed() {
     eprintln!("{seeds} runs: {counts:#?}");
     let violated: Vec<u64> = violated.iter().map(|report| report.seed).collect();
     assert_eq!(violated, Vec::<u64>::new(), "seeds that violate something");
+    // A replay of a few seeds says nothing about how often things happen.
+    if seeds < SEEDS {
+        return;
+    }
     let happened = |what: &str| counts.get(what).copied().unwrap_or(0);
     let enough = |least: u64| least * seeds / SEEDS;
     let faults = FAULTS.into_iter().map(|fault| (fault, 5));
