@@ -8,6 +8,7 @@ pub mod membership;
 pub mod progress;
 pub mod read;
 pub mod settings;
+pub mod snapshot;
 pub mod write;
 
 /// The ID of a member.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use confman_core::causes::with_causes;
+use confman_replication::snapshot::install;
 use confman_store::codec::CodecError;
 use confman_store::codec::wire;
 use confman_store::types::{AppendRequest, Vote};
@@ -185,11 +186,7 @@ impl PeerService {
         tracing::info!(snapshot = %meta, "receiving a snapshot");
         let files = receive(&self.inbox, manifest, frames).await?;
         let snapshot = Snapshot { meta, snapshot: files };
-        let response: SnapshotResponse<_> = self
-            .raft
-            .install_full_snapshot(vote, snapshot)
-            .await
-            .map_err(unavailable)?;
+        let response: SnapshotResponse<_> = install(&self.raft, vote, snapshot).await.map_err(unavailable)?;
         Ok(Response::new(Frame::new(wire::encode_vote(&response.vote))))
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::future::Future;
 use std::time::Duration;
 
+use confman_replication::snapshot::install;
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
@@ -237,7 +238,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             async move {
                 let millis = runtime::random().random_range(10..300);
                 sleep(Duration::from_millis(millis)).await;
-                process.raft.install_full_snapshot(vote, snapshot).await
+                install(&process.raft, vote, snapshot).await
             }
         };
         let once = Route {

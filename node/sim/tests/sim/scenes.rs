@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::proposal::{Command, CompareReplicas, Proposal};
+use confman_replication::snapshot::install;
 use confman_sim::cluster::network::Links;
 use confman_sim::cluster::{Cluster, Process};
 use confman_sim::invariants::Violation;
@@ -15,6 +16,7 @@ use confman_sim::reader::read;
 use confman_sim::run::play;
 use confman_sim::runtime::{new_owner, sleep, spawn_for};
 use confman_sim::writer::{Attempt, propose};
+use openraft::raft::AppendEntriesRequest;
 
 /// Longer than any lease and several elections.
 const LONG: Duration = Duration::from_secs(15);
@@ -132,6 +134,42 @@ fn writes_go_on_though_who_was_offered_the_leadership_never_takes_it_and_reads_n
         (offered, is_accepted)
     });
     assert_eq!((played, violated), (Some((true, true)), vec![]));
+}
+
+#[test]
+fn a_snapshot_that_ends_inside_the_log_does_not_hold_back_the_entries_after_it() {
+    let (applied_all, violated) = play(5, async |cluster: Cluster| {
+        let (leader, [behind, a, b, c]) = cast(&cluster);
+        let behind = cluster.process(behind).expect("it runs");
+        sleep(Duration::from_secs(1)).await;
+        separate(&cluster, &[&[leader.id, a, b, c]]);
+        let prev_log_id = behind.metrics().last_applied;
+        assert!(writes(&cluster, &leader).await);
+        leader.raft.trigger().snapshot().await.expect("it runs");
+        sleep(Duration::from_millis(500)).await;
+        let snapshot = leader.raft.get_snapshot().await.expect("it runs").expect("a snapshot");
+        assert!(writes(&cluster, &leader).await);
+
+        // The follower has both entries, and the leader does not know it.
+        let (vote, last) = (leader.metrics().vote, leader.metrics().last_applied);
+        let mut entries = cluster.record.log();
+        entries.retain(|entry| Some(entry.log_id) > prev_log_id);
+        let append = async |prev_log_id, entries, leader_commit| {
+            let request = AppendEntriesRequest {
+                vote,
+                prev_log_id,
+                entries,
+                leader_commit,
+            };
+            behind.raft.append_entries(request).await.is_ok()
+        };
+        let runs = append(prev_log_id, entries, prev_log_id).await
+            && install(&behind.raft, vote, snapshot).await.is_ok()
+            && append(last, Vec::new(), last).await;
+        sleep(Duration::from_millis(500)).await;
+        runs && behind.metrics().last_applied == last
+    });
+    assert_eq!((applied_all, violated), (Some(true), vec![]));
 }
 
 /// A deposed leader truncates a long uncommitted tail, applies fewer new entries than that, and restarts.
