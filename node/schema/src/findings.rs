@@ -116,7 +116,7 @@ fn translate(
             let fault = |name: &String| {
                 (
                     join(pointer, name),
-                    "is not a property that the schema allows".to_owned(),
+                    "is not a property that the schema knows".to_owned(),
                 )
             };
             names.iter().map(fault).collect()

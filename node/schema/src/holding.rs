@@ -186,7 +186,7 @@ impl Holding {
         let mut violations = Vec::new();
         if rules.immutable && old.is_some() {
             let change = if new.is_some() { "changed" } else { "deleted" };
-            let message = format!("is immutable: it has a value, which cannot be {change}");
+            let message = format!("is set once: it has a value, which cannot be {change}");
             violations.push(at_key(key.as_str(), confman::IMMUTABLE, message));
         }
         if let (Some(advice), Some(_)) = (&rules.deprecated, new) {
