@@ -109,18 +109,27 @@ impl<K: Ord + Clone> Shares<K> {
     }
 }
 
-impl<K: Ord> Drop for Share<K> {
-    fn drop(&mut self) {
+impl<K: Ord> Share<K> {
+    /// Returns what it has beyond `amount`.
+    pub fn shrink_to(&mut self, amount: usize) {
+        let returned = self.amount.saturating_sub(amount);
+        self.amount -= returned;
         let mut taken = self.of.0.lock();
-        taken.free += self.amount;
+        taken.free += returned;
         if let Some(own) = taken.by_holder.get_mut(&self.holder) {
-            *own -= self.amount;
+            *own -= returned;
             if *own == 0 {
                 taken.by_holder.remove(&self.holder);
             }
         }
         drop(taken);
         self.of.1.notify_waiters();
+    }
+}
+
+impl<K: Ord> Drop for Share<K> {
+    fn drop(&mut self) {
+        self.shrink_to(0);
     }
 }
 
@@ -163,6 +172,20 @@ mod tests {
         assert!(poll!(&mut second).is_pending(), "it fits, but it is not its turn");
         assert!(poll!(&mut first).is_ready());
         assert!(poll!(&mut second).is_ready());
+    }
+
+    #[tokio::test]
+    async fn a_share_that_shrinks_admits_a_waiter() {
+        let shares = Shares::new(100);
+        let mut held = shares.take(1, 50).expect("half is free");
+        let mut waiter = pin!(shares.take_when_free(1, 30));
+        held.shrink_to(60);
+        assert!(poll!(&mut waiter).is_pending());
+        held.shrink_to(10);
+        assert_eq!(shares.taken(), 10);
+        assert!(poll!(&mut waiter).is_ready());
+        drop(held);
+        assert_eq!(shares.taken(), 0);
     }
 
     #[test]

@@ -5,4 +5,5 @@ pub mod call;
 pub mod cursor;
 pub mod named;
 pub mod proof;
+pub(crate) mod reservation;
 pub mod work;

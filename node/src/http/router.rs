@@ -5,20 +5,20 @@ use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
 use axum::Router;
-use axum::body::{Body, HttpBody as _};
+use axum::body::Body;
 use axum::extract::State;
 use axum::routing::{MethodFilter, on};
-use confman_api::limits::{self, Limit};
+use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::{Access, Method, Port, ROUTES, Route, RouteId};
-use confman_core::principal::Principal;
-use futures::{FutureExt as _, TryFutureExt as _};
+use futures::FutureExt as _;
 use http::request::Parts;
 use http::{HeaderMap, Request, Response};
 use tokio::time::timeout;
 
 use super::extract::call::{Call, Caller};
 use super::extract::proof;
+use super::extract::reservation::Reservation;
 use super::extract::work::Work;
 use super::middleware::login;
 use super::middleware::observe::Observed;
@@ -30,14 +30,8 @@ use super::routes::{
 use super::{App, SharedApp};
 use crate::net::remote::RemoteAddress;
 use crate::net::serve::connections::Connection;
-use crate::shares::{Quota, Share};
+use crate::shares::Quota;
 use crate::telemetry::trace::Trace;
-
-/// A body of at most so many bytes always has room: those of all requests together are few.
-const SMALL_BODY: u64 = 4 << 10;
-
-/// How long a larger body waits for its share of the memory budget.
-const ROOM_WAIT: Duration = Duration::from_secs(10);
 
 /// Route label of what has no row.
 const NO_ROUTE: &str = "none";
@@ -157,6 +151,7 @@ async fn handle(
     }
     // Reads have no body. One that is sent all the same must not be kept while the read waits.
     let body = if route.method == Method::Get {
+        drop(body);
         Body::empty()
     } else {
         body
@@ -173,12 +168,10 @@ async fn handle(
         // The credential may have ended meanwhile.
         call.caller = authenticate(app, route, call.head()).await?;
     }
-    let bytes = body.size_hint().exact().unwrap_or(u64::MAX);
-    let _room = if bytes > SMALL_BODY && route.access == Access::Known {
-        Some(room_for(app, &call, bytes).await?)
-    } else {
-        None
-    };
+    if route.access == Access::Known && route.method != Method::Get {
+        let principal = call.actor()?.person.principal.clone();
+        call.reservation = Some(Reservation::new(app.bodies.clone(), principal));
+    }
     // Values and views are read most often: such a request is not to carry, and copy, what the largest handler needs.
     if call.route.id == RouteId::ReadConfig {
         return config::read(app, &call).await;
@@ -187,26 +180,6 @@ async fn handle(
         return Box::pin(effective::read(app, &call)).await;
     }
     Box::pin(dispatch(app, &call, body)).await
-}
-
-/// Room for a large body in memory, as long as it is worked on. One of a length that is not announced may be of any that is
-/// allowed.
-async fn room_for(app: &App, call: &Call, bytes: u64) -> Result<Share<Principal>, Problem> {
-    let bytes = usize::try_from(bytes).map_or(limits::BODY.value, |bytes| bytes.min(limits::BODY.value));
-    let caller = &call.actor()?.person.principal;
-    let mut room = Box::pin(app.bodies.take_when_free(caller.clone(), bytes));
-    if let Some(room) = room.as_mut().now_or_never() {
-        return Ok(room);
-    }
-    let room = timeout(ROOM_WAIT, room).map_err(|_| {
-        let detail = "the node's memory budget for request bodies is used up, or your share of it; nothing was written";
-        let limit = Limit {
-            value: app.bodies.total(),
-            ..limits::BODIES
-        };
-        Problem::new(ProblemType::RateLimited, detail).limit(limit.text())
-    });
-    Box::pin(call.waiting(room)).await
 }
 
 /// A place among those who are worked for. Probes and metrics must work when everything else is busy.

@@ -47,9 +47,28 @@ const STANDSTILL: Duration = limits::STANDSTILL.time();
 const IDLE: Duration = limits::HEADER_TIME.time();
 /// How long a connection without a place may stay: the next one may find a place.
 const LATE: Duration = Duration::from_secs(5);
-/// What a client may send that nobody has read yet: the largest body, and a second one.
-const STREAM_WINDOW: u32 = 2 << 20;
-const CONNECTION_WINDOW: u32 = 4 << 20;
+
+/// HTTP/2 flow control windows: how many bytes a client may send that no handler has read yet.
+#[derive(Clone, Copy, Debug)]
+pub struct Windows {
+    stream: usize,
+    connection: usize,
+}
+
+impl Windows {
+    /// For handlers that read at once: the largest body, and a second one.
+    pub const WIDE: Self = Self {
+        stream: 2 << 20,
+        connection: 4 << 20,
+    };
+
+    /// For handlers that may wait for the memory budget before they read. A waiting request buffers little, and all streams
+    /// together cannot fill the connection's window, which would stall the requests that they wait for.
+    pub const NARROW: Self = Self {
+        stream: 64 << 10,
+        connection: 2 * limits::STREAMS.value * (64 << 10),
+    };
+}
 
 /// A bound port and what is served on it.
 pub struct Listener {
@@ -67,6 +86,8 @@ pub struct Listener {
     pub limits: ConnectionLimits,
     /// Whose `X-Forwarded-For` it believes.
     pub proxies: TrustedProxies,
+    /// How much unread data it buffers.
+    pub windows: Windows,
 }
 
 /// The other side of a connection, as each of its requests knows it.
@@ -98,10 +119,11 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
         metrics,
         limits,
         proxies,
+        windows,
     } = listener;
     let pool = Pool::new(limits);
     let mut latecomers = Latecomers::default();
-    let builder = Arc::new(builder(STANDSTILL));
+    let builder = Arc::new(builder(STANDSTILL, windows));
     loop {
         let accepted = tokio::select! {
             accepted = socket.accept() => accepted,
@@ -143,7 +165,8 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
     }
 }
 
-fn builder(standstill: Duration) -> Builder<Streams> {
+fn builder(standstill: Duration, windows: Windows) -> Builder<Streams> {
+    let setting = |value: usize| u32::try_from(value).unwrap_or(u32::MAX);
     let mut builder = Builder::new(Streams(standstill));
     builder
         .http1()
@@ -152,10 +175,10 @@ fn builder(standstill: Duration) -> Builder<Streams> {
         .max_buf_size(BUFFER_BYTES)
         .http2()
         .timer(TokioTimer::new())
-        .initial_stream_window_size(STREAM_WINDOW)
-        .initial_connection_window_size(CONNECTION_WINDOW)
-        .max_concurrent_streams(u32::try_from(limits::STREAMS.value).unwrap_or(u32::MAX))
-        .max_header_list_size(u32::try_from(BUFFER_BYTES).unwrap_or(u32::MAX))
+        .initial_stream_window_size(setting(windows.stream))
+        .initial_connection_window_size(setting(windows.connection))
+        .max_concurrent_streams(setting(limits::STREAMS.value))
+        .max_header_list_size(setting(BUFFER_BYTES))
         .keep_alive_interval(Duration::from_secs(10))
         .keep_alive_timeout(Duration::from_secs(10));
     builder

@@ -11,7 +11,7 @@ use super::{NodeOptions, StartError, Tasks};
 use crate::http::router::router;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
-use crate::net::serve::{self, Listener};
+use crate::net::serve::{self, Listener, Windows};
 use crate::net::tls::{NodeCertificate, PublicCertificate};
 use crate::raft::senders::Senders;
 use crate::raft::server::PeerService;
@@ -37,6 +37,7 @@ impl Parts {
             metrics: self.app.metrics.clone(),
             limits: ConnectionLimits::default(),
             proxies: TrustedProxies::default(),
+            windows: Windows::WIDE,
         };
         let peer_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_server));
         let peer = listener("peer", sockets.peer, peer_tls, self.peer_router(speaker));
@@ -51,6 +52,7 @@ impl Parts {
         let http = Listener {
             limits: options.connection_limits,
             proxies: options.trusted_proxies.clone(),
+            windows: Windows::NARROW,
             ..listener("http", sockets.http, server, public)
         };
         spawn(&self.clients, http);

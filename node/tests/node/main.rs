@@ -25,6 +25,7 @@ mod kubernetes_logins;
 mod login;
 mod logs;
 mod membership;
+mod memory_budget;
 mod metrics;
 mod object_storage;
 mod old_volumes;

@@ -15,10 +15,11 @@ use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use serde::de::DeserializeOwned;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::call::{Call, bad_parameter};
 use super::proof;
+use super::reservation::SMALL_BODY;
 
 /// Most bodies are there by then; the others count among the requests that wait.
 const SOON: Duration = Duration::from_secs(1);
@@ -82,25 +83,65 @@ async fn receive(call: &Call, body: Body) -> Result<Bytes, Problem> {
     if body.is_end_stream() {
         return Ok(Bytes::new());
     }
-    let limit = limits::BODY_TIME.time();
-    let mut collected = pin!(Limited::new(body, limits::BODY.value).collect());
-    let read = async {
-        if let Ok(read) = timeout(SOON, collected.as_mut()).await {
-            return Ok(read);
+    let length = body.size_hint().exact().and_then(|length| usize::try_from(length).ok());
+    let (mut body, mut bytes) = (Limited::new(body, limits::BODY.value), Vec::new());
+    let deadline = Instant::now() + limits::BODY_TIME.time();
+    // Without a length, only reading tells whether the body is small.
+    if length.is_none_or(|length| length <= SMALL_BODY) {
+        in_time(call, deadline, read_past(SMALL_BODY, &mut body, &mut bytes)).await?;
+        if bytes.len() <= SMALL_BODY {
+            return Ok(bytes.into());
+        }
+    }
+    let most = length.unwrap_or(usize::MAX).min(limits::BODY.value);
+    let waiting_since = Instant::now();
+    if let Some(reservation) = &call.reservation
+        && !reservation.try_take(most)
+    {
+        Box::pin(call.waiting(reservation.take(most))).await?;
+    }
+    bytes.reserve_exact(length.map_or(0, |_| most));
+    let deadline = deadline + waiting_since.elapsed();
+    in_time(call, deadline, read_past(usize::MAX, &mut body, &mut bytes)).await?;
+    if let Some(reservation) = &call.reservation {
+        reservation.shrink_to(bytes.len());
+    }
+    Ok(bytes.into())
+}
+
+/// Appends to `bytes` until there are more than `count`, or the body ends.
+async fn read_past(count: usize, body: &mut Limited<Body>, bytes: &mut Vec<u8>) -> Result<(), Problem> {
+    while bytes.len() <= count {
+        match body.frame().await {
+            None => break,
+            Some(Ok(frame)) => bytes.extend_from_slice(frame.data_ref().map_or(&[], |data| data)),
+            Some(Err(error)) if error.is::<LengthLimitError>() => return Err(too_large()),
+            Some(Err(error)) => return Err(invalid(format!("the body was truncated: {error}"))),
+        }
+    }
+    Ok(())
+}
+
+/// Awaits `read` until `deadline`, without a concurrency slot.
+async fn in_time(
+    call: &Call,
+    deadline: Instant,
+    read: impl Future<Output = Result<(), Problem>>,
+) -> Result<(), Problem> {
+    let mut read = pin!(read);
+    call.pausing(async {
+        if let Ok(read) = timeout(SOON, read.as_mut()).await {
+            return read;
         }
         let _waiting = call.begin_waiting()?;
-        timeout(limit.saturating_sub(SOON), collected).await.map_err(|_| {
+        timeout_at(deadline, read).await.map_err(|_| {
             let detail = "the body did not arrive in time; nothing was changed";
             Problem::new(ProblemType::RequestTimeout, detail)
                 .field("body")
                 .limit(limits::BODY_TIME.text())
-        })
-    };
-    match call.pausing(read).await? {
-        Ok(body) => Ok(body.to_bytes()),
-        Err(error) if error.is::<LengthLimitError>() => Err(too_large()),
-        Err(error) => Err(invalid(format!("the body was truncated: {error}"))),
-    }
+        })?
+    })
+    .await
 }
 
 /// Reads a JSON body of a `confman-api` type and validates it.

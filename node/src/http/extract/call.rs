@@ -14,6 +14,7 @@ use confman_core::principal::Actor;
 use http::request::Parts;
 use http::{HeaderMap, Uri, Version};
 
+use super::reservation::Reservation;
 use super::work::Work;
 use crate::auth::credential::Credential;
 use crate::auth::known::Known;
@@ -48,6 +49,8 @@ pub struct Call {
     pub trace: Trace,
     /// Its place among those who are worked for; none on routes that always answer.
     pub work: Option<Work>,
+    /// Its part of the memory budget; none for reads and for the operator.
+    pub(crate) reservation: Option<Reservation>,
     /// The request without its body, which is still unread.
     head: Parts,
     /// Checked against the route's parameters.
@@ -71,6 +74,7 @@ impl Call {
             caller,
             trace,
             work,
+            reservation: None,
             head,
             query,
         })

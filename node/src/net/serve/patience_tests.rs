@@ -33,7 +33,13 @@ fn connected(router: &Router) -> DuplexStream {
     };
     let router = router.clone();
     tokio::spawn(async move {
-        exchange(near, &builder(SHORT), (router, client), CancellationToken::new()).await;
+        exchange(
+            near,
+            &builder(SHORT, Windows::WIDE),
+            (router, client),
+            CancellationToken::new(),
+        )
+        .await;
     });
     far
 }

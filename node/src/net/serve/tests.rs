@@ -71,6 +71,7 @@ impl PublicPort {
             metrics: Metrics::default(),
             limits: ConnectionLimits::default(),
             proxies: TrustedProxies::default(),
+            windows: Windows::WIDE,
         };
         let stop = CancellationToken::new();
         tokio::spawn(serve(listener, TaskTracker::new(), stop.clone()));
@@ -156,6 +157,7 @@ async fn an_ipv4_client_of_a_dual_stack_port_has_its_plain_address_and_cannot_fo
         metrics: Metrics::default(),
         limits: ConnectionLimits::default(),
         proxies: TrustedProxies::default(),
+        windows: Windows::WIDE,
     };
     tokio::spawn(serve(listener, TaskTracker::new(), CancellationToken::new()));
     let mut stream = TcpStream::connect(("127.0.0.1", address.port()))

@@ -1,0 +1,63 @@
+//! Reserves a request body's part of the memory budget, for as long as the request is handled.
+
+use std::time::Duration;
+
+use confman_api::limits::{self, Limit};
+use confman_api::problem::{Problem, ProblemType};
+use confman_core::principal::Principal;
+use futures::FutureExt as _;
+use parking_lot::Mutex;
+use tokio::time::timeout;
+
+use crate::shares::{Share, Shares};
+
+/// Bodies up to this size need no reservation: the limit on concurrent requests bounds them.
+pub(super) const SMALL_BODY: usize = 4 << 10;
+
+const WAIT: Duration = Duration::from_secs(10);
+
+/// What one request has of the budget; nothing at first.
+pub(crate) struct Reservation {
+    budget: Shares<Principal>,
+    holder: Principal,
+    share: Mutex<Option<Share<Principal>>>,
+}
+
+impl Reservation {
+    pub(crate) fn new(budget: Shares<Principal>, holder: Principal) -> Self {
+        Self {
+            budget,
+            holder,
+            share: Mutex::new(None),
+        }
+    }
+
+    /// Reserves `bytes` if that needs no waiting.
+    pub(super) fn try_take(&self, bytes: usize) -> bool {
+        let share = self.budget.take_when_free(self.holder.clone(), bytes).now_or_never();
+        share.map(|share| *self.share.lock() = Some(share)).is_some()
+    }
+
+    /// Reserves `bytes`, or refuses the request after [`WAIT`].
+    pub(super) async fn take(&self, bytes: usize) -> Result<(), Problem> {
+        let share = timeout(WAIT, self.budget.take_when_free(self.holder.clone(), bytes)).await;
+        *self.share.lock() = Some(share.map_err(|_| self.exhausted())?);
+        Ok(())
+    }
+
+    /// Returns what the body turned out not to need.
+    pub(super) fn shrink_to(&self, bytes: usize) {
+        if let Some(share) = self.share.lock().as_mut() {
+            share.shrink_to(bytes);
+        }
+    }
+
+    fn exhausted(&self) -> Problem {
+        let detail = "the node's memory budget for request bodies is used up, or your share of it; nothing was written";
+        let limit = Limit {
+            value: self.budget.total(),
+            ..limits::BODIES
+        };
+        Problem::new(ProblemType::RateLimited, detail).limit(limit.text())
+    }
+}

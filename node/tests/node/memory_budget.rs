@@ -1,0 +1,95 @@
+//! The memory budget for request bodies, at its smallest: one principal has room for one body of the largest size.
+
+use std::convert::Infallible;
+use std::io::Write as _;
+use std::net::TcpStream;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use confman_api::problem::ProblemType;
+use futures::future::join_all;
+use http_body_util::StreamBody;
+use hyper::body::Frame;
+use tokio::sync::Semaphore;
+
+use crate::bad_input::parse;
+use crate::catch_up::cluster;
+use crate::cluster::{Cluster, Settings};
+use crate::http::{multiplexed, raw};
+use crate::wait::eventually;
+
+async fn small_node() -> Cluster {
+    cluster(Settings::nodes(1).with_variable("CONFMAN_MEMORY_LIMIT", (256_u64 << 20).to_string())).await
+}
+
+/// A chunked write up to its first chunk, which has `bytes` bytes.
+fn unfinished(cluster: &Cluster, bytes: usize) -> String {
+    format!(
+        "PUT /api/v1/config/apps/chunked HTTP/1.1\r\nhost: x\r\nx-api-key: {}\r\nconnection: close\r\n\
+         content-type: text/plain\r\ntransfer-encoding: chunked\r\n\r\n{bytes:x}\r\n{}\r\n",
+        cluster.reader_key,
+        "x".repeat(bytes)
+    )
+}
+
+fn stalled(cluster: &Cluster, bytes: usize) -> TcpStream {
+    let mut stream = TcpStream::connect(cluster.http_address(0)).expect("the node listens");
+    stream.write_all(unfinished(cluster, bytes).as_bytes()).expect("sent");
+    stream
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn writes_that_wait_do_not_block_others_on_their_http2_connection() {
+    let cluster = small_node().await;
+    let (client, sent) = (multiplexed(), Arc::new(Semaphore::new(0)));
+    let writes = (0..12).map(async |number| {
+        let url = format!("http://{}/api/v1/config/apps/key-{number}", cluster.http_address(0));
+        let request = client.put(url).header("x-api-key", &cluster.reader_key);
+        let request = request.header("content-type", "text/plain");
+        // The first two get the budget, and send their bodies only after the other ten.
+        let sent = Arc::clone(&sent);
+        let frame = async move {
+            if number < 2 {
+                drop(sent.acquire_many(10).await);
+            } else {
+                sent.add_permits(1);
+            }
+            Ok::<_, Infallible>(Frame::data(Bytes::from(vec![b'x'; 1_000_000])))
+        };
+        let body = reqwest::Body::wrap(StreamBody::new(futures::stream::once(frame)));
+        let request = request.header("content-length", 1_000_000).body(body);
+        request.send().await.expect("an answer").status().as_u16()
+    });
+    assert_eq!(join_all(writes).await, [200; 12]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_chunked_body_reserves_memory_only_once_it_is_large() {
+    let cluster = small_node().await;
+    let chunked = |bytes| {
+        let request = unfinished(&cluster, bytes) + "0\r\n\r\n";
+        parse(&raw(&cluster.http_address(0), request.as_bytes())).0
+    };
+    let api = cluster.api(0);
+    let large = || api.put_text("/config/apps/large", "x".repeat(5_000));
+
+    let _small = [5, 4_096].map(|bytes| stalled(&cluster, bytes));
+    assert_eq!(chunked(100_000), 200);
+    let stored = api.get("/config/apps/chunked").await;
+    assert!(stored.text.contains(&"x".repeat(100_000)), "the body is whole");
+    large().await.assert_status(200);
+
+    let blocking = stalled(&cluster, 4_097);
+    let refused = eventually("the budget is used up", async || {
+        let answer = large().await;
+        if answer.status == 200 { Err(answer) } else { Ok(answer) }
+    })
+    .await;
+    refused.assert_problem(ProblemType::RateLimited);
+    assert_eq!(refused.header("retry-after"), "1");
+    assert_eq!(chunked(5), 200);
+    api.get("/config/apps/large").await.assert_status(200);
+
+    drop(blocking);
+    large().await.assert_status(200);
+}
