@@ -207,7 +207,7 @@ newest-kube: prepare build ## Run the API server tests on the newest Kubernetes 
 	cargo test --workspace --locked --no-fail-fast --test admission --test guards --test controllers --test e2e
 
 .PHONY: bench
-bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd for comparison (release build: 40 minutes the first time)
+bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd for comparison (45 minutes, after a release build)
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(LOAD) compare --report docs/reference/benchmarks
