@@ -211,7 +211,7 @@ bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd f
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
 	@$(LOAD) compare --report docs/reference/benchmarks
-	@$(LOAD) growth --report docs/reference/benchmarks
+	@$(LOAD) growth
 	@$(LOAD) change-sets
 	@$(LOAD) views
 	@ulimit -n hard; $(LOAD) pods
