@@ -105,11 +105,25 @@ impl World {
     /// Where the API server does not call the webhook.
     pub async fn without_webhook() -> Self {
         let world = Self::empty().await;
-        world.label(WITHOUT_WEBHOOK, json!("true")).await;
+        world.bypass_webhook().await;
         world
     }
 
-    /// From now on the API server calls the webhook here, as everywhere.
+    /// Turns the webhook off here, and waits until the API server has noticed: a policy then refuses unstamped requests.
+    pub async fn bypass_webhook(&self) {
+        self.label(WITHOUT_WEBHOOK, json!("true")).await;
+        let probe = json!({"metadata": {"name": "probe"}, "spec": spec()}).to_string();
+        let by_policy = ["must name you", "is the admission webhook installed?"];
+        eventually("the webhook is not called", async || {
+            match self.post("ada", "publishrequests", probe.clone(), "dryRun=All").await {
+                Err(kube::Error::Api(status)) if by_policy.iter().any(|text| status.message.contains(text)) => Ok(()),
+                other => Err(format!("{other:?}")),
+            }
+        })
+        .await;
+    }
+
+    /// Turns the webhook on again. The API server notices a moment later.
     pub async fn with_webhook(&self) {
         self.label(WITHOUT_WEBHOOK, Value::Null).await;
     }

@@ -7,9 +7,8 @@ use confman_api::login::{LoginStatement, public_key};
 use confman_api::stamp::Signed;
 use confman_crds::{ConfigNamespace, ConfmanCluster, ConfmanLogin, GOVERNANCE_STAMP, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::service::{OpenReplica, WITHOUT_WEBHOOK};
-use confman_operator_testing::wait::{ensure, eventually};
-use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal, review, spec};
+use confman_operator_testing::service::OpenReplica;
+use confman_operator_testing::world::{DIGEST, World, assert_refused, review, spec};
 use kube::api::{ApiResource, DynamicObject, PostParams};
 use kube::{Api, Client};
 use serde_json::{Value, json};
@@ -22,13 +21,7 @@ const ODD_GROUP: &str = r#"a\"],"ü"#;
 async fn setup() -> (World, OpenReplica) {
     let world = World::new().await;
     world.accepted("open").await;
-    world.label(WITHOUT_WEBHOOK, json!("true")).await;
-    eventually("the webhook is not called", async || {
-        let nameless = json!({"metadata": {"generateName": "probe-"}, "spec": spec()}).to_string();
-        let message = refusal(world.post("ada", "publishrequests", nameless, "").await);
-        ensure(message.contains("must name you"), message)
-    })
-    .await;
+    world.bypass_webhook().await;
     (world, OpenReplica::start(false).await)
 }
 

@@ -5,7 +5,7 @@ use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
 use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::service::WITHOUT_POLICIES;
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal, review};
 use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams, PostParams};
@@ -89,40 +89,50 @@ async fn annotating_again_leads_to_a_fresh_stamp_of_who_governs() {
     assert_refused(dan.merge(NAME, &again).await, "dan may not govern");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn what_was_stored_while_admission_was_away_is_stamped_by_annotating_it() {
+/// Stores the namespace with `annotation` as its stamp while admission is off, then waits until admission is on again.
+async fn stored_without_admission(annotation: &str) -> World {
     let world = World::without_webhook().await;
     world.label(WITHOUT_POLICIES, json!("true")).await;
     world.create_cluster().await;
-    let unseen =
-        json!({"metadata": {"name": NAME, "annotations": {GOVERNANCE_STAMP: "mine"}}, "spec": World::payments()});
-    eventually("the webhook is not called", async || {
-        let shown = world
-            .post("platform", "confignamespaces", unseen.to_string(), "dryRun=All")
-            .await;
-        match shown.map_err(|error| error.to_string())?["metadata"]["annotations"][GOVERNANCE_STAMP].as_str() {
-            Some("mine") => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
-    })
-    .await;
-    let made = world.post("platform", "confignamespaces", unseen.to_string(), "").await;
+    let manifest = |name: &str| {
+        let metadata = json!({"name": name, "annotations": {GOVERNANCE_STAMP: annotation}});
+        json!({"metadata": metadata, "spec": World::payments()}).to_string()
+    };
+    // The API server sees a namespace's labels late. A dry run stores nothing if it comes too early.
+    let is_stamped = async |wanted: bool| {
+        let shown = world.post("platform", "confignamespaces", manifest("probe"), "dryRun=All");
+        let shown = shown.await.map_err(|error| error.to_string())?;
+        let found = &shown["metadata"]["annotations"][GOVERNANCE_STAMP];
+        ensure((found != annotation) == wanted, found.to_string())
+    };
+    eventually("the policies are off", async || is_stamped(false).await).await;
+    let made = world.post("platform", "confignamespaces", manifest(NAME), "").await;
     made.expect("nothing checks it");
     world.with_webhook().await;
-    let again = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "again"}}});
-    let api = world.api::<ConfigNamespace>("platform").await;
-    let stamped = eventually("the webhook is called", async || {
-        let written = api.merge(NAME, &again).await;
-        let written = written.expect("platform may");
-        let text = written.annotations()[GOVERNANCE_STAMP].clone();
-        serde_json::from_str::<Signed<GovernanceStatement>>(&text).map_err(|_| text)
-    })
-    .await;
+    eventually("the webhook is called", async || is_stamped(true).await).await;
     world
-        .sign("confignamespaces", NAME, &stamped)
-        .await
-        .expect("it is signed");
-    assert_eq!(stamped.statement.user.username, "platform");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_was_stored_while_admission_was_away_is_stamped_by_annotating_it() {
+    for (stored, written) in [("mine", json!("again")), ("again", json!(null))] {
+        let world = stored_without_admission(stored).await;
+        let api = world.api::<ConfigNamespace>("platform").await;
+        let label = json!({"metadata": {"labels": {"team": "payments"}}});
+        let labelled = api.merge(NAME, &label).await.expect("platform may");
+        assert_eq!(
+            labelled.annotations()[GOVERNANCE_STAMP],
+            stored,
+            "a label stamps nothing"
+        );
+        let patch = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: written}}});
+        let stamped = stamp(&api.merge(NAME, &patch).await.expect("platform may"));
+        world
+            .sign("confignamespaces", NAME, &stamped)
+            .await
+            .expect("it is signed");
+        assert_eq!(stamped.statement.user.username, "platform");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

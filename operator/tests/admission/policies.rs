@@ -2,7 +2,6 @@
 
 use confman_crds::PublishRequest;
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{DIGEST, World, assert_refused, refusal, spec};
 use serde_json::{Value, json};
 
@@ -11,23 +10,9 @@ fn requested_by(username: &str) -> Value {
         "signature": "AAAA"})
 }
 
-/// Waits until the API server no longer calls the webhook here.
-async fn world() -> World {
-    let world = World::without_webhook().await;
-    eventually("the webhook is not called", async || {
-        match world.create("ada", "publishrequests", "bare", spec()).await {
-            Err(kube::Error::Api(status)) if status.message.contains("is the admission webhook installed?") => Ok(()),
-            Err(kube::Error::Api(status)) if status.message.contains("must name you") => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
-    })
-    .await;
-    world
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_needs_a_stamp_in_the_callers_name_and_one_value() {
-    let world = world().await;
+    let world = World::without_webhook().await;
     let mut forged = spec();
     forged["requestedBy"] = requested_by("bob");
     let refused = world.create("ada", "publishrequests", "forged", forged.clone()).await;
@@ -43,7 +28,7 @@ async fn a_request_needs_a_stamp_in_the_callers_name_and_one_value() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_review_needs_a_stamp_in_the_callers_name_and_the_verb() {
-    let world = world().await;
+    let world = World::without_webhook().await;
     let mut made = spec();
     made["requestedBy"] = requested_by("ada");
     let made = world
@@ -89,7 +74,7 @@ async fn a_review_needs_a_stamp_in_the_callers_name_and_the_verb() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_declaration_needs_a_stamp() {
-    let world = world().await;
+    let world = World::without_webhook().await;
     let made = world
         .create("platform", "confignamespaces", "payments", World::payments())
         .await;
