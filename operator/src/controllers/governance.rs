@@ -16,8 +16,13 @@ use crate::runtime::signing::Signing;
 
 /// What somebody with the right to govern does to have an object stamped anew.
 pub fn how_to_stamp_again<K: Resource<DynamicType = ()>>(object: &K) -> String {
+    // Admission is called only for a change, so writing a stored `again` again does nothing.
+    let change = match object.annotations().get(GOVERNANCE_STAMP) {
+        Some(stored) if stored == STAMP_AGAIN => "-".to_owned(),
+        _ => format!("={STAMP_AGAIN} --overwrite"),
+    };
     format!(
-        "To have it stamped in your name: kubectl -n {} annotate {} {} {GOVERNANCE_STAMP}={STAMP_AGAIN} --overwrite",
+        "To have it stamped in your name: kubectl -n {} annotate {} {} {GOVERNANCE_STAMP}{change}",
         object.namespace().unwrap_or_default(),
         K::kind(&()).to_lowercase(),
         object.name_any()

@@ -84,6 +84,11 @@ async fn a_namespace_of_a_missing_cluster_or_without_a_stamp_says_so() {
     let stamped = world.create_namespace("stamped", "/teams/stamped", "mallory").await;
     let mut bare = ConfigNamespace::new("bare", stamped.spec.clone());
     bare.spec.path = "/teams/bare".to_owned();
+    let mut again = ConfigNamespace::new("again", stamped.spec.clone());
+    again.spec.path = "/teams/again".to_owned();
+    again
+        .annotations_mut()
+        .insert(confman_crds::GOVERNANCE_STAMP.to_owned(), "again".to_owned());
     let mut lost = stamped;
     lost.metadata = kube::api::ObjectMeta {
         name: Some("lost".to_owned()),
@@ -91,15 +96,16 @@ async fn a_namespace_of_a_missing_cluster_or_without_a_stamp_says_so() {
         ..kube::api::ObjectMeta::default()
     };
     lost.spec.cluster_ref.name = "nowhere".to_owned();
-    for object in [&bare, &lost] {
+    for object in [&bare, &again, &lost] {
         world.api::<ConfigNamespace>().must_create(object).await;
     }
-    for (name, type_, reason) in [
-        ("stamped", "Stalled", "Forbidden"),
-        ("bare", "Stalled", "NotStamped"),
-        ("lost", "Reconciling", "ClusterMissing"),
+    for (name, type_, reason, advice) in [
+        ("stamped", "Stalled", "Forbidden", ""),
+        ("bare", "Stalled", "NotStamped", "governance-stamp=again --overwrite"),
+        ("again", "Stalled", "InvalidStamp", "again confman.io/governance-stamp-"),
+        ("lost", "Reconciling", "ClusterMissing", ""),
     ] {
-        assert_condition(&world.wait_namespace(name, type_).await, reason, "");
+        assert_condition(&world.wait_namespace(name, type_).await, reason, advice);
     }
 }
 

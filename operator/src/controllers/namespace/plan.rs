@@ -80,9 +80,8 @@ fn governance_stamp(observed: &Observed) -> Result<Signed<GovernanceStatement>, 
         return Err(Plan::Stall("NotStamped", message));
     };
     serde_json::from_str(text).map_err(|error| {
-        Plan::Stall(
-            "InvalidStamp",
-            format!("annotation {GOVERNANCE_STAMP} is no stamp: {error}"),
-        )
+        let advice = how_to_stamp_again(&observed.object);
+        let message = format!("annotation {GOVERNANCE_STAMP} is not a valid stamp: {error}. {advice}");
+        Plan::Stall("InvalidStamp", message)
     })
 }
