@@ -50,10 +50,12 @@ pub async fn control(
     let (known, news) = (controller.store(), context.news.clone());
     // A namespace that is declared, or declared anew, wakes what waits for it. Any change wakes what its rollouts deliver.
     let of_namespace = move |config_namespace: ConfigNamespace| {
+        // A restored cluster may have lost requests that were already decided.
+        let has_new_cluster = news.has_new_cluster(&config_namespace);
         let is_news = news.is_news(&config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
         let waits = move |seen: &RequestSummary| {
-            (seen.status.is_delivering || (is_news && !seen.is_final()))
+            (has_new_cluster || seen.status.is_delivering || (is_news && !seen.is_final()))
                 && seen.namespace() == namespace
                 && seen.spec.namespace_ref.name == name
         };

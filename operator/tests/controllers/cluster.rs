@@ -73,6 +73,7 @@ async fn expect_issuer(world: &World) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_begun_anew_knows_nothing_and_its_namespaces_say_how_to_go_on() {
     let world = World::serving(1).await;
+    world.publish("first", "v1").await;
     let api = world.api::<ConfmanCluster>();
     api.must_delete(CLUSTER).await;
     world.api::<Secret>().wait_gone("demo-nodes").await;
@@ -92,6 +93,7 @@ async fn a_cluster_begun_anew_knows_nothing_and_its_namespaces_say_how_to_go_on(
     world.stamp_again("payments", "platform").await;
     world.wait_namespace("payments", "Ready").await;
     assert_eq!(world.read("api-version").await, None);
+    world.wait_reason("first", "OfAnotherCluster").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

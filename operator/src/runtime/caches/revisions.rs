@@ -15,6 +15,15 @@ pub struct News {
 }
 
 impl News {
+    /// True if it is now declared in another cluster than when it was last seen, as after a restore. Call it before
+    /// [`Self::is_news`], which records what was seen.
+    pub(crate) fn has_new_cluster(&self, config_namespace: &ConfigNamespace) -> bool {
+        let status = config_namespace.status.as_ref();
+        let id = status.and_then(|status| status.cluster_id.as_ref());
+        let uid = config_namespace.uid().unwrap_or_default();
+        id.is_some() && self.heard.of(&uid, |(before, _)| before.as_ref() != id) == Some(true)
+    }
+
     /// True if its requests have reason to look again.
     pub fn is_news(&self, config_namespace: &ConfigNamespace) -> bool {
         let status = config_namespace.status.as_ref();
