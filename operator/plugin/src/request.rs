@@ -43,12 +43,13 @@ pub(crate) fn state(object: &PublishRequest) -> &str {
     state.unwrap_or("Submitted")
 }
 
-/// That, in its colour.
+/// The state in its colour; `Outdated` for an open request that can no longer be published.
 pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
-    let state = state(object);
+    let is_outdated = !is_final(object) && object.status.as_ref().and_then(outdated).is_some();
+    let state = if is_outdated { "Outdated" } else { state(object) };
     let style = match state {
         "Published" => GOOD,
-        "Rejected" | "Withdrawn" | "Superseded" => BAD,
+        "Rejected" | "Withdrawn" | "Superseded" | "Outdated" => BAD,
         _ => WAITING,
     };
     Cell::styled(state, style)

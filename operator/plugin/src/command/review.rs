@@ -124,4 +124,16 @@ mod tests {
         assert!(waits("PendingReview", "bob") && waits("Approved", "bob"));
         assert!(!waits("Approved", "dan"));
     }
+
+    #[test]
+    fn an_open_request_whose_key_has_changed_is_listed_as_outdated() {
+        let listed = |state: &str| {
+            let outdated = json!({"type": "Approved", "status": "Unknown", "reason": "Outdated",
+                "message": "version 2 is live", "lastTransitionTime": "2026-01-02T03:04:05Z"});
+            let (request, _) = example(&json!({"state": state, "conditions": [outdated]}));
+            list(&[request], true, Timestamp::UNIX_EPOCH)
+        };
+        assert!(listed("PendingReview").contains("Outdated"));
+        assert!(!listed("Withdrawn").contains("Outdated"));
+    }
 }
