@@ -44,6 +44,8 @@ async fn a_change_set_is_reviewed_published_and_reverted_as_one_request() {
     );
     let second = "changes: [{key: host, text: db-1}, {key: port, operation: Delete}, {key: url, text: db-2}]";
     assert_shows(&apply("second", second), 0, &[]);
+    let too_early = run("kubectl confman revert second");
+    assert_shows(&too_early, 3, &["publish request second has not published any value"]);
     assert_shows(&approve(), 0, &["-5432", "+\"db-2\"", "2 keys"]);
     assert_shows(&run("kubectl confman get payments/port"), 4, &[]);
 

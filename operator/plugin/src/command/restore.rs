@@ -39,13 +39,15 @@ pub(crate) struct Restore {
 pub(crate) async fn revert(connection: &Connection, args: &Revert) -> Result<(), Failure> {
     let object = connection.request(&args.request).await?;
     let namespace = connection.config_namespace(&object.spec.namespace_ref.name).await?;
-    let id = RequestId::parse(&object.uid().unwrap_or_default());
-    let id = id.map_err(|error| Kind::Fault.because(format!("{}: {error}", args.request)))?;
+    let uid = object.uid().unwrap_or_default();
+    let id = RequestId::parse(&uid).map_err(|error| Kind::Fault.because(format!("{}: {error}", args.request)))?;
     let what = format!("revert {}", args.request);
     plan_and_submit(connection, &namespace, (&what, &args.how), |body| {
         body.reverts = Some(id);
     })
     .await
+    // The nodes know a request only by its UID.
+    .map_err(|failure| failure.kind.because(failure.message.replace(&uid, &args.request)))
 }
 
 /// Submits the changes that restore a namespace.
