@@ -5,6 +5,7 @@ use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use confman_operator::courier::{Elsewhere, NodeAddress};
@@ -24,6 +25,7 @@ struct Inner {
     network: [u8; 2],
     port: u16,
     count: u8,
+    spare_ports: AtomicU16,
     folder: tempfile::TempDir,
     running: Mutex<BTreeMap<u8, Child>>,
 }
@@ -37,6 +39,7 @@ impl Nodes {
             // Below the ephemeral ones, and not where a server on all addresses is likely.
             port: 10_000 + u16::from_be_bytes([unique[2], unique[3]]) % 20_000,
             count,
+            spare_ports: AtomicU16::new(0),
             folder: tempfile::tempdir().expect("a temporary folder"),
             running: Mutex::default(),
         };
@@ -51,6 +54,13 @@ impl Nodes {
     fn ip(&self, ordinal: u8) -> Ipv4Addr {
         let [first, second] = self.inner.network;
         Ipv4Addr::new(127, first, second, ordinal + 1)
+    }
+
+    /// A new address in this test's own loopback network. Probing for a free port is not safe: a process that another test forks
+    /// meanwhile keeps the probe's socket open until it calls exec.
+    pub fn spare_address(&self) -> SocketAddr {
+        let offset = self.inner.spare_ports.fetch_add(1, Ordering::Relaxed);
+        (self.ip(253), self.inner.port + offset).into()
     }
 
     /// Where clients reach the node `ordinal`.

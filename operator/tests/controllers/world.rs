@@ -1,6 +1,6 @@
 //! What a test plays in: a Kubernetes namespace, an operator for it, nodes, and people.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 
 use confman_api::client::CourierClient;
 use confman_api::digest::Digest;
@@ -11,6 +11,7 @@ use confman_operator::courier::Couriers;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::nodes::Nodes;
 use confman_operator_testing::wait::eventually;
+use futures::TryFutureExt as _;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -161,8 +162,7 @@ impl World {
     }
 
     fn start_operator_in(&self, namespace: &str, config: Config, identity: &str) -> Operator {
-        let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
-        let observe = free.expect("a port is free");
+        let observe = self.nodes.spare_address();
         let args = RunArgs {
             namespace: namespace.to_owned(),
             watch_namespace: Some(namespace.to_owned()),
@@ -173,7 +173,8 @@ impl World {
             nodes: vec![self.nodes.elsewhere(&self.namespace, CLUSTER)],
         };
         let stop = CancellationToken::new();
-        let operating = tokio::spawn(confman_operator::run::operate(config, args, stop.clone()));
+        let operating = confman_operator::run::operate(config, args, stop.clone());
+        let operating = tokio::spawn(operating.inspect_err(|error| eprintln!("the operator exited: {error:#}")));
         Operator {
             observe,
             stop,
