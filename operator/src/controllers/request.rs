@@ -25,6 +25,7 @@ use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
 use crate::names::Names;
 use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::caches::revisions::Change;
 use crate::runtime::context::Context;
 use crate::runtime::{conditions, reach, watches};
 use crate::telemetry::metrics::Kind;
@@ -50,12 +51,16 @@ pub async fn control(
     let (known, news) = (controller.store(), context.news.clone());
     // A namespace that is declared, or declared anew, wakes what waits for it. Any change wakes what its rollouts deliver.
     let of_namespace = move |config_namespace: ConfigNamespace| {
-        // A restored cluster may have lost requests that were already decided.
-        let has_new_cluster = news.has_new_cluster(&config_namespace);
-        let is_news = news.is_news(&config_namespace);
+        let change = news.record(&config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
         let waits = move |seen: &RequestSummary| {
-            (has_new_cluster || seen.status.is_delivering || (is_news && !seen.is_final()))
+            let is_affected = match change {
+                Change::None => false,
+                Change::Declaration => !seen.is_final(),
+                // A restored cluster may have lost requests that were already decided.
+                Change::Cluster => true,
+            };
+            (seen.status.is_delivering || is_affected)
                 && seen.namespace() == namespace
                 && seen.spec.namespace_ref.name == name
         };

@@ -113,10 +113,9 @@ impl World {
     pub async fn bypass_webhook(&self) {
         self.label(WITHOUT_WEBHOOK, json!("true")).await;
         let probe = json!({"metadata": {"name": "probe"}, "spec": spec()}).to_string();
-        let by_policy = ["must name you", "is the admission webhook installed?"];
         eventually("the webhook is not called", async || {
             match self.post("ada", "publishrequests", probe.clone(), "dryRun=All").await {
-                Err(kube::Error::Api(status)) if by_policy.iter().any(|text| status.message.contains(text)) => Ok(()),
+                Err(kube::Error::Api(status)) if status.message.contains("must name you") => Ok(()),
                 other => Err(format!("{other:?}")),
             }
         })

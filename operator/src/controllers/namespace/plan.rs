@@ -8,7 +8,7 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::model::{Known, Observed, Plan};
 use super::schema;
-use crate::controllers::governance::how_to_stamp_again;
+use crate::controllers::governance::{advised, how_to_stamp_again};
 
 /// Decides.
 pub(super) fn plan(observed: &Observed) -> Plan {
@@ -80,8 +80,7 @@ fn governance_stamp(observed: &Observed) -> Result<Signed<GovernanceStatement>, 
         return Err(Plan::Stall("NotStamped", message));
     };
     serde_json::from_str(text).map_err(|error| {
-        let advice = how_to_stamp_again(&observed.object);
-        let message = format!("annotation {GOVERNANCE_STAMP} is not a valid stamp: {error}. {advice}");
-        Plan::Stall("InvalidStamp", message)
+        let message = format!("annotation {GOVERNANCE_STAMP} is not a valid stamp: {error}");
+        Plan::Stall("InvalidStamp", advised(&observed.object, "InvalidStamp", &message))
     })
 }

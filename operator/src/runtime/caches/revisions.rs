@@ -14,22 +14,33 @@ pub struct News {
     pub(crate) heard: UidMap<Declared>,
 }
 
+/// How a namespace's declaration differs from when it was last seen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Change {
+    /// It is the same.
+    None,
+    /// It is seen for the first time, or is declared differently.
+    Declaration,
+    /// Another cluster has it now, as after a restore.
+    Cluster,
+}
+
 impl News {
-    /// True if it is now declared in another cluster than when it was last seen, as after a restore. Call it before
-    /// [`Self::is_news`], which records what was seen.
-    pub(crate) fn has_new_cluster(&self, config_namespace: &ConfigNamespace) -> bool {
+    /// Records how it is declared, and returns what has changed.
+    pub(crate) fn record(&self, config_namespace: &ConfigNamespace) -> Change {
         let status = config_namespace.status.as_ref();
-        let id = status.and_then(|status| status.cluster_id.as_ref());
+        let declared = status.map_or((None, None), |status| (status.cluster_id.clone(), status.revision));
         let uid = config_namespace.uid().unwrap_or_default();
-        id.is_some() && self.heard.of(&uid, |(before, _)| before.as_ref() != id) == Some(true)
+        match self.heard.set(&uid, declared.clone()) {
+            Some(before) if before == declared => Change::None,
+            Some((cluster, _)) if declared.0.is_some() && cluster != declared.0 => Change::Cluster,
+            Some(_) | None => Change::Declaration,
+        }
     }
 
     /// True if its requests have reason to look again.
     pub fn is_news(&self, config_namespace: &ConfigNamespace) -> bool {
-        let status = config_namespace.status.as_ref();
-        let declared = status.map_or((None, None), |status| (status.cluster_id.clone(), status.revision));
-        let uid = config_namespace.uid().unwrap_or_default();
-        self.heard.set(&uid, declared.clone()) != Some(declared)
+        self.record(config_namespace) != Change::None
     }
 }
 
