@@ -5049,7 +5049,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.2.0
+          image: localhost/confman-operator:0.3.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -5062,7 +5062,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.2.0"
+              value: "localhost/confman-node:0.3.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -5129,7 +5129,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.2.0
+          image: localhost/confman-operator:0.3.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -5142,7 +5142,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.2.0"
+              value: "localhost/confman-node:0.3.0"
           ports:
             - name: observe
               containerPort: 8081
