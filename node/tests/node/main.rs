@@ -20,6 +20,7 @@ mod hostile;
 mod http;
 mod hung_disks;
 mod identity;
+mod inheritance;
 mod keys;
 mod kubernetes_logins;
 mod login;

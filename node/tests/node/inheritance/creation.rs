@@ -1,0 +1,108 @@
+//! Creating a namespace does not let one admin grant what needs two.
+
+use serde_json::{Value, json};
+
+use super::tree::{Tree, encrypted, merged, reviewed, users};
+
+fn role(role: &str, name: &str) -> Value {
+    json!({"roles": {role: users(&[name])}})
+}
+
+async fn with_secret() -> Tree {
+    let tree = Tree::parent(encrypted("pw")).await;
+    tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
+    tree
+}
+
+/// A reviewed application with a key and a viewer, so that a child of it is a Spring profile.
+async fn application() -> Tree {
+    let roles = json!({"viewer": users(&["app"]), "editor": users(&["eve"]), "publisher": users(&["pat"])});
+    let tree = Tree::parent(merged(reviewed(1), json!({"roles": roles}))).await;
+    tree.publish(&tree.parent, json!({"db.url": "reviewed"})).await;
+    tree
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn showing_an_inherited_secret_to_a_new_subject_needs_a_second_admin() {
+    let tree = with_secret().await;
+    let created = tree.create(&tree.child, role("viewer", "kim")).await;
+    let read = async || tree.user("kim").get(&format!("/effective{}/pw", tree.child)).await;
+    read().await.assert_status(404);
+    tree.spring("kim").await.assert_status(404);
+
+    let request = tree.pending(&created).await;
+    assert_eq!(request["operation"], "Govern");
+    assert_eq!(tree.namespace(&tree.child).await["path"], tree.child);
+    tree.decide("ada", &request, "approve").await.assert_status(403);
+    assert_eq!(tree.approve_by(&request, &["amy"]).await["state"], "Published");
+    assert_eq!(read().await.json()["value"], "swordfish");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn posting_a_deeper_namespace_below_a_secret_needs_a_second_admin_too() {
+    let tree = with_secret().await;
+    tree.create(&tree.child, json!({})).await.assert_status(200);
+    let body = json!({"path": format!("{}/gap/leaf", tree.child), "settings": {"governance": role("editor", "kim")}});
+    tree.user("amy").post("/namespaces", body).await.assert_status(202);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_secret_that_only_a_sibling_declares_needs_a_second_admin_too() {
+    let tree = Tree::new(json!({}), encrypted("pw")).await;
+    tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
+    let created = tree
+        .create(&format!("{}/sandbox", tree.parent), role("viewer", "kim"))
+        .await;
+    created.assert_status(202);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_namespace_that_shows_no_secret_to_a_new_subject_is_created_at_once() {
+    let tree = with_secret().await;
+    let isolated = merged(role("viewer", "kim"), json!({"inherit": false}));
+    let operator = json!({"roles": {"viewer": ["user:system:confman-courier"]}});
+    for (name, governance) in [
+        ("known", role("viewer", "eve")),
+        ("isolated", isolated),
+        ("projected", operator),
+    ] {
+        let created = tree.create(&format!("{}/{name}", tree.parent), governance).await;
+        created.assert_status(200);
+    }
+    let plain = Tree::parent(json!({})).await;
+    plain.publish(&plain.parent, json!({"port": 80})).await;
+    plain
+        .create(&plain.child, role("admin", "kim"))
+        .await
+        .assert_status(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_spring_profile_with_its_own_publisher_needs_a_second_admin() {
+    let tree = application().await;
+    let created = tree.create(&tree.child, role("publisher", "kim")).await;
+    let request = tree
+        .open(&tree.child, json!({"key": "db.url", "value": "unreviewed"}))
+        .await;
+    tree.decide("kim", &request, "approve").await;
+    let served = tree.spring("app").await;
+    served.assert_status(200);
+    assert!(!served.text.contains("unreviewed"), "{}", served.text);
+    created.assert_status(202);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_spring_profile_that_does_not_inherit_needs_a_second_admin_too() {
+    let tree = application().await;
+    let isolated = merged(role("admin", "kim"), json!({"inherit": false}));
+    tree.create(&tree.child, isolated).await.assert_status(202);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_spring_profile_without_a_new_publisher_is_created_at_once() {
+    let tree = application().await;
+    for (name, governance) in [("edited", role("editor", "kim")), ("known", role("publisher", "pat"))] {
+        let created = tree.create(&format!("{}/{name}", tree.parent), governance).await;
+        created.assert_status(200);
+    }
+}

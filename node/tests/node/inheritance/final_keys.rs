@@ -1,0 +1,223 @@
+//! A value that takes effect as `final` over a descendant's own is a governance change, by any route and in any spelling.
+
+use confman_api::problem::ProblemType;
+use serde_json::json;
+
+use super::tree::{Tree, assert_rejected, assert_violates, changes, each, frozen, reviewed, schema, unfrozen};
+
+/// The parent's `db` is marked final and deleted, and the child has published its own.
+async fn with_dormant_final(tree: Tree) -> Tree {
+    tree.publish(&tree.parent, json!({"db": "first"})).await;
+    tree.set_final("db", true).await.assert_status(200);
+    tree.publish(&tree.parent, json!({"db": null})).await;
+    tree.publish(&tree.child, json!({"db": "reviewed"})).await;
+    tree
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_admin_cannot_override_a_frozen_child_with_a_dormant_final() {
+    let tree = with_dormant_final(Tree::new(json!({}), reviewed(2)).await).await;
+    tree.govern(&tree.child, frozen()).await;
+    let path = format!("/config{}/db", tree.parent);
+    tree.user("ada").put(&path, "unreviewed").await.assert_status(409);
+    assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn writing_a_dormant_final_needs_approval_even_above_an_unreviewed_child() {
+    let tree = with_dormant_final(Tree::new(json!({}), json!({})).await).await;
+    let written = tree.write(&tree.parent, "db", json!("unreviewed")).await;
+    written.assert_problem(ProblemType::ApprovalRequired);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn writing_a_dormant_final_needs_approval_with_protection_off() {
+    let tree = with_dormant_final(Tree::unprotected(reviewed(2)).await).await;
+    let written = tree.write(&tree.parent, "db", json!("unreviewed")).await;
+    written.assert_problem(ProblemType::ApprovalRequired);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_that_revives_a_final_needs_admins_of_the_namespace_and_its_parent() {
+    let tree = with_dormant_final(Tree::new(reviewed(1), json!({})).await).await;
+    let request = tree.open(&tree.parent, changes(json!({"db": "new", "other": 1}))).await;
+    let approved = tree.approve_by(&request, &["pat", "amy"]).await;
+    assert_eq!(approved["state"], "PendingReview", "no admin of / has approved");
+    assert_eq!(request["review"]["needsAdmin"], true);
+    assert_eq!(request["operation"], "Put");
+    assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "Published");
+    assert_eq!(tree.effective(&tree.child, "db").await, "new");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_needs_an_admin_if_the_child_overrides_during_review() {
+    let tree = Tree::new(reviewed(1), json!({})).await;
+    tree.publish(&tree.parent, json!({"db": "first"})).await;
+    tree.set_final("db", true).await.assert_status(200);
+    tree.publish(&tree.parent, json!({"db": null})).await;
+    let request = tree.open(&tree.parent, changes(json!({"db": "new"}))).await;
+    assert_ne!(request["review"]["needsAdmin"], true);
+    tree.publish(&tree.child, json!({"db": "reviewed"})).await;
+    tree.decide("pat", &request, "approve").await;
+    assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_held_request_does_not_revive_a_final_over_a_later_override() {
+    let tree = Tree::new(json!({"workflow": {"publish": "manual"}}), json!({})).await;
+    let publish = async |namespace: &str, values| {
+        let request = tree.approved(namespace, changes(values)).await;
+        tree.decide("pat", &request, "publish").await.assert_status(200);
+    };
+    publish(&tree.parent, json!({"db": "first"})).await;
+    tree.set_final("db", true).await.assert_status(200);
+    publish(&tree.parent, json!({"db": null})).await;
+    let request = tree.approved(&tree.parent, changes(json!({"db": "new"}))).await;
+    publish(&tree.child, json!({"db": "reviewed"})).await;
+    tree.decide("pat", &request, "publish").await.assert_status(409);
+    assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undoing_the_deletion_of_a_final_key_cannot_override_the_child() {
+    let tree = Tree::new(reviewed(1), reviewed(2)).await;
+    tree.publish(&tree.parent, json!({"db": "first"})).await;
+    tree.set_final("db", true).await.assert_status(200);
+    let deletion = tree.publish_undoable(&tree.parent, json!({"db": null})).await;
+    tree.publish(&tree.child, json!({"db": "reviewed"})).await;
+    assert_rejected(&tree.undo(&deletion).await, "undoUnavailable");
+    assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_instant_rollback_that_revives_a_final_becomes_a_request() {
+    let tree = with_dormant_final(Tree::new(json!({}), json!({})).await).await;
+    let workflow = json!({"requireApproval": false, "rollback": "instant"});
+    tree.govern(&tree.parent, json!({"workflow": workflow})).await;
+    let request = tree.pending(&tree.roll_back(&tree.parent, "db", 1).await).await;
+    assert_eq!(request["review"]["needsAdmin"], true);
+    assert_eq!(request["operation"], "Rollback");
+    assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn marking_final_in_another_spring_spelling_needs_approval() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    let own = json!({"db.url": "reviewed", "pool": {"size": 5}, "application.yml": "mail:\n  host: reviewed\n"});
+    tree.publish(&tree.child, own).await;
+    let mut statuses = Vec::new();
+    for key in ["DB.URL", "pool.size", "mail.host", "mail.port"] {
+        let written = tree.write(&tree.parent, key, json!(format!("unreviewed {key}"))).await;
+        written.assert_status(200);
+        statuses.push(tree.set_final(key, true).await.status);
+    }
+    assert_eq!(statuses, [202, 202, 202, 200]);
+    let served = tree.spring("ada").await.json();
+    let first = &served["propertySources"][0]["source"];
+    assert_eq!(
+        json!([first["db.url"], first["pool.size"]]),
+        json!(["reviewed", 5]),
+        "{served}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reviving_a_final_in_another_spring_spelling_needs_an_admin() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    let keys = ["DB.URL", "pool.size", "mail.host"];
+    for key in keys {
+        tree.write(&tree.parent, key, json!("first")).await.assert_status(200);
+        tree.set_final(key, true).await.assert_status(200);
+        tree.delete(&tree.parent, key).await.assert_status(200);
+    }
+    let own = json!({"db.url": "reviewed", "pool": {"size": 5}, "application.yml": "mail:\n  host: reviewed\n"});
+    tree.publish(&tree.child, own).await;
+    for key in keys {
+        let written = tree.write(&tree.parent, key, json!("unreviewed")).await;
+        written.assert_problem(ProblemType::ApprovalRequired);
+        let request = tree.open(&tree.parent, changes(json!({key: "new"}))).await;
+        assert_eq!(request["review"]["needsAdmin"], true, "{key}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_final_object_over_a_childs_property_needs_approval() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.child, json!({"pool.size": 5})).await;
+    tree.publish(&tree.parent, json!({"pool": {"size": 50}})).await;
+    tree.set_final("pool", true).await.assert_status(202);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_final_key_that_overrides_nothing_needs_no_admin() {
+    let tree = Tree::new(json!({}), json!({"inherit": false})).await;
+    tree.publish(&tree.parent, json!({"db": "first"})).await;
+    let own = format!("/config{}/db", tree.child);
+    tree.user("ada").put(&own, "own").await.assert_status(200);
+    tree.set_final("db", true).await.assert_status(200);
+    tree.write(&tree.parent, "db", json!("second")).await.assert_status(200);
+    assert_eq!(tree.effective(&tree.child, "db").await, "own");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn marking_final_is_validated_against_the_childs_schema() {
+    let tree = Tree::new(json!({}), schema(json!({"properties": {"pool": {"maximum": 10}}}))).await;
+    tree.publish(&tree.child, json!({"pool": 5})).await;
+    tree.publish(&tree.parent, json!({"pool": 999})).await;
+    assert_violates(&tree.set_final("pool", true).await, "maximum");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn marking_final_is_validated_again_on_approval() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.child, json!({"pool": 5})).await;
+    tree.publish(&tree.parent, json!({"pool": 999})).await;
+    let request = tree.pending(&tree.set_final("pool", true).await).await;
+    let limit = schema(json!({"properties": {"pool": {"maximum": 10}}}));
+    tree.govern(&tree.child, limit).await;
+    assert_violates(&tree.decide("bob", &request, "approve").await, "maximum");
+    assert_eq!(tree.effective(&tree.child, "pool").await, 5);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn clearing_final_is_validated_against_the_value_that_it_reveals() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.child, json!({"pool": 999})).await;
+    tree.publish(&tree.parent, json!({"pool": 5})).await;
+    tree.enact(tree.set_final("pool", true).await).await;
+    let limit = schema(json!({"properties": {"pool": {"maximum": 10}}}));
+    tree.govern(&tree.child, limit).await;
+    assert_violates(&tree.set_final("pool", false).await, "maximum");
+    assert_violates(&tree.delete(&tree.parent, "pool").await, "maximum");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn marking_final_needs_the_childs_approvals_and_waits_for_its_freeze() {
+    let tree = Tree::new(json!({}), reviewed(2)).await;
+    tree.publish(&tree.child, json!({"db": "reviewed"})).await;
+    tree.publish(&tree.parent, json!({"db": "final"})).await;
+    tree.govern(&tree.child, frozen()).await;
+    let request = tree.pending(&tree.set_final("db", true).await).await;
+    assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "PendingReview");
+    tree.decide("pat", &request, "approve").await.assert_status(403);
+    let held = tree.approve_by(&request, &["amy"]).await;
+    assert_eq!(held["review"]["waiting"]["reason"], "Frozen", "{held}");
+    assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
+    tree.govern(&tree.child, unfrozen()).await;
+    assert_eq!(tree.finished(&request).await["state"], "Published");
+    assert_eq!(tree.effective(&tree.child, "db").await, "final");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_final_request_shows_its_effect_and_is_superseded_if_the_value_changes() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.child, json!({"port": 443})).await;
+    tree.publish(&tree.parent, json!({"port": 80})).await;
+    let request = tree.pending(&tree.set_final("port", true).await).await;
+    tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
+    let approved = tree.decide("bob", &request, "approve").await;
+    approved.assert_problem(ProblemType::Superseded);
+    let effective = &request["review"]["effective"];
+    assert_eq!(each(effective, "namespace"), [&tree.child]);
+    assert_eq!(each(effective, "summary"), [format!("443 → 80 (from {})", tree.parent)]);
+}

@@ -1,0 +1,173 @@
+//! Reviewers see and approve the effective value that results.
+
+use confman_api::problem::ProblemType;
+use serde_json::{Value, json};
+
+use super::tree::{Tree, assert_rejected, changes, each, frozen, path, reviewed, summaries, unfrozen, users, warnings};
+
+/// The parent has port 80, and the child overrides it with 443.
+async fn with_override(child: Value) -> Tree {
+    let tree = Tree::new(json!({}), child).await;
+    tree.publish(&tree.parent, json!({"port": 80})).await;
+    tree.publish(&tree.child, json!({"port": 443})).await;
+    tree
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_override_is_reviewed_as_a_replacement_of_the_inherited_value() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.parent, json!({"timeout": 30})).await;
+    let body = json!({"key": "timeout", "value": 3});
+    let planned = tree.dry_run(&tree.child, body.clone()).await.json();
+    let open = tree.open(&tree.child, body).await;
+    let published = tree.approve_by(&open, &["pat"]).await;
+    tree.publish(&tree.parent, json!({"timeout": 31})).await;
+    for request in [planned, open, tree.read(&published).await] {
+        let diff = json!([{"op": "replace", "path": "", "before": 30, "value": 3}]);
+        assert_eq!(request["review"]["diff"]["entries"], diff);
+        assert_eq!(summaries(&request), [format!("30 (from {}) → 3", tree.parent)]);
+        let change = &request["review"]["effective"][0];
+        let (before, after) = (&change["before"], &change["after"]);
+        assert_eq!(
+            json!([change["key"], change["namespace"]]),
+            json!(["timeout", tree.child])
+        );
+        assert_eq!(
+            json!([before["namespace"], before["version"], before["value"]]),
+            json!([tree.parent, 1, 30])
+        );
+        assert_eq!(json!([after["namespace"], after["value"]]), json!([tree.child, 3]));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deleting_an_override_shows_the_value_that_replaces_it() {
+    let tree = with_override(reviewed(2)).await;
+    let request = tree.open(&tree.child, changes(json!({"port": null}))).await;
+    let diff = json!([{"op": "replace", "path": "", "before": 443, "value": 80}]);
+    assert_eq!(request["review"]["diff"]["entries"], diff);
+    assert_eq!(summaries(&request), [format!("443 → 80 (from {})", tree.parent)]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_set_lists_only_keys_with_an_inherited_side() {
+    let tree = with_override(json!({})).await;
+    tree.publish(&tree.parent, json!({"motd": "x".repeat(2000)})).await;
+    let values = json!({"motd": "hello", "own": 1, "port": null});
+    let request = tree.open(&tree.child, changes(values)).await;
+    let effective = &request["review"]["effective"];
+    assert_eq!(each(effective, "key"), ["motd", "port"]);
+    assert_eq!(effective[0]["before"].get("value"), None, "it is over 1 KiB");
+    assert!(summaries(&request)[0].len() < 120, "{effective}");
+    assert_eq!(
+        each(&request["review"]["diff"]["entries"], "op"),
+        ["replace", "add", "replace"]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deletion_is_superseded_if_the_revealed_value_changes_between_approvals() {
+    let tree = with_override(reviewed(2)).await;
+    let request = tree.open(&tree.child, changes(json!({"port": null}))).await;
+    tree.approve_by(&request, &["pat"]).await;
+    tree.write(&tree.parent, "port", json!("unseen"))
+        .await
+        .assert_status(200);
+    let outdated = tree.read(&request).await;
+    let approved = tree.decide("pam", &request, "approve").await;
+    approved.assert_problem(ProblemType::Superseded);
+    assert_eq!(outdated["review"]["outdatedKeys"], json!(["port"]));
+    assert_eq!(tree.effective(&tree.child, "port").await, 443);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deletion_is_superseded_if_a_value_appears_or_disappears_above() {
+    let tree = with_override(json!({})).await;
+    tree.publish(&tree.child, json!({"host": "own"})).await;
+    let appears = tree.open(&tree.child, changes(json!({"host": null, "a": 1}))).await;
+    let disappears = tree.open(&tree.child, changes(json!({"port": null}))).await;
+    tree.publish(&tree.parent, json!({"host": "unseen", "port": null}))
+        .await;
+    for request in [appears, disappears] {
+        let approved = tree.decide("pat", &request, "approve").await;
+        approved.assert_problem(ProblemType::Superseded);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rollback_to_a_deletion_is_superseded_if_the_revealed_value_changes() {
+    let tree = with_override(reviewed(1)).await;
+    tree.publish(&tree.child, json!({"port": null})).await;
+    tree.publish(&tree.child, json!({"port": 444})).await;
+    let request = tree.pending(&tree.roll_back(&tree.child, "port", 2).await).await;
+    tree.publish(&tree.parent, json!({"port": 81})).await;
+    let approved = tree.decide("pam", &request, "approve").await;
+    approved.assert_problem(ProblemType::Superseded);
+    assert_eq!(summaries(&request), [format!("444 → 80 (from {})", tree.parent)]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_held_deletion_is_superseded_if_the_revealed_value_changes() {
+    let tree = with_override(reviewed(1)).await;
+    tree.govern(&tree.child, frozen()).await;
+    let request = tree.approved(&tree.child, changes(json!({"port": null}))).await;
+    tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
+    tree.govern(&tree.child, unfrozen()).await;
+    assert_eq!(tree.finished(&request).await["state"], "Superseded");
+    assert_eq!(tree.effective(&tree.child, "port").await, 443);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn changes_above_that_reveal_nothing_supersede_nothing() {
+    let tree = with_override(json!({})).await;
+    let request = tree
+        .open(&tree.child, changes(json!({"port": null, "host": "own"})))
+        .await;
+    tree.publish(&tree.parent, json!({"host": "above", "other": 1})).await;
+    assert_eq!(tree.approve_by(&request, &["pat"]).await["state"], "Published");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn revealing_a_value_of_another_type_is_a_warning_that_deny_refuses() {
+    let tree = with_override(json!({})).await;
+    tree.publish(&tree.parent, json!({"port": "unseen"})).await;
+    let planned = tree.dry_run(&tree.child, changes(json!({"port": null}))).await;
+    assert_eq!(warnings(&planned.json()), ["TypeChanged"]);
+    tree.govern(&tree.child, json!({"workflow": {"warnings": "deny"}}))
+        .await;
+    let refused = tree.submit(&tree.child, changes(json!({"port": null}))).await;
+    assert_rejected(&refused, "warningsDenied");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn turning_inherit_on_shows_its_effect_and_is_superseded_if_that_changes() {
+    let tree = Tree::new(json!({}), json!({"inherit": false})).await;
+    let leaf = format!("{}/leaf", tree.child);
+    tree.create(&leaf, json!({})).await.assert_status(200);
+    tree.publish(&tree.parent, json!({"port": 80})).await;
+    let request = tree
+        .pending(&tree.update(&tree.child, json!({"inherit": true})).await)
+        .await;
+    tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
+    let approved = tree.decide("bob", &request, "approve").await;
+    approved.assert_problem(ProblemType::Superseded);
+    assert_eq!(each(&request["review"]["effective"], "namespace"), [&tree.child, &leaf]);
+    assert_eq!(summaries(&request)[0], format!("(none) → 80 (from {})", tree.parent));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn requesting_inherit_does_not_disclose_the_values_of_an_unreadable_parent() {
+    let tree = Tree::new(
+        json!({}),
+        json!({"inherit": false, "roles": {"admin": users(&["kim"])}}),
+    )
+    .await;
+    tree.publish(&tree.parent, json!({"plan": "confidential"})).await;
+    let request = tree
+        .pending(&tree.update(&tree.child, json!({"inherit": true})).await)
+        .await;
+    assert!(request.to_string().contains("confidential"), "{request}");
+    let read = tree.user("kim").get(&path(&request)).await;
+    read.assert_status(200);
+    assert!(!read.text.contains("confidential"), "{}", read.text);
+}

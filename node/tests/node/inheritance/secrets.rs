@@ -1,0 +1,169 @@
+//! A key is a secret if any inheriting schema says so, and plain values that are already stored are reported.
+
+use std::path::Path;
+
+use serde_json::json;
+
+use super::tree::{Tree, assert_rejected, assert_violates, changes, each, encrypted, schema, summaries, warnings};
+use crate::http::Answer;
+
+fn is_stored(path: &Path, text: &str) -> bool {
+    if let Ok(entries) = std::fs::read_dir(path) {
+        return entries.flatten().any(|entry| is_stored(&entry.path(), text));
+    }
+    std::fs::read(path).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(text))
+}
+
+#[track_caller]
+fn assert_not_sealed(answer: &Answer) {
+    assert_rejected(answer, "notSealed");
+    assert!(!answer.text.contains("no sealing key"), "{}", answer.text);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_value_that_a_child_marks_encrypted_is_never_stored_in_plain_text() {
+    let tree = Tree::new(json!({}), encrypted("pw")).await;
+    let parent = &tree.parent;
+    tree.write(parent, "pw", json!("hunter-direct"))
+        .await
+        .assert_status(200);
+    tree.publish(parent, json!({"pw": "hunter-single"})).await;
+    tree.publish(parent, json!({"pw": "hunter-set", "note": "hunter-control"}))
+        .await;
+    assert_eq!(tree.effective(&tree.child, "pw").await, "hunter-set");
+    let draft = tree
+        .user("eve")
+        .put(&format!("/drafts{parent}/pw"), "hunter-draft")
+        .await;
+    draft.assert_status(200);
+    tree.publish_body(parent, json!({"key": "pw"})).await;
+    tree.publish(&tree.child, json!({"pw": "hunter-own"})).await;
+    let overridden = tree.write(parent, "pw", json!("hunter-overridden")).await;
+    overridden.assert_status(200);
+
+    let data = tree.cluster().data_folder(0);
+    let mut plain = vec!["direct", "single", "set", "draft", "own", "overridden", "control"];
+    plain.retain(|route| is_stored(&data, &format!("hunter-{route}")));
+    assert_eq!(plain, ["control"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_value_that_a_child_marks_sensitive_is_masked_in_the_parent() {
+    let tree = Tree::new(
+        json!({}),
+        schema(json!({"properties": {"pin": {"x-confman-sensitive": true}}})),
+    )
+    .await;
+    let request = tree.publish(&tree.parent, json!({"pin": "swordfish"})).await;
+    let history = format!("/history{}/pin?values=true", tree.parent);
+    for text in [request.to_string(), tree.user("ada").get(&history).await.text] {
+        assert!(!text.contains("swordfish"), "{text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_secret_in_a_descendant_is_an_advisory_warning() {
+    let tree = Tree::new(json!({"workflow": {"warnings": "deny"}}), encrypted("pw")).await;
+    let request = tree.open(&tree.parent, changes(json!({"pw": "x"}))).await;
+    assert_eq!(warnings(&request), ["SecretInDescendant"]);
+    assert_eq!(tree.approve_by(&request, &["pat"]).await["state"], "Published");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_child_that_does_not_inherit_makes_no_key_secret() {
+    let tree = Tree::new(json!({}), json!({"inherit": false})).await;
+    tree.govern(&tree.child, encrypted("pw")).await;
+    assert_eq!(
+        tree.publish(&tree.parent, json!({"pw": "plain"})).await["value"],
+        "plain"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_review_never_shows_an_inherited_secret() {
+    let tree = Tree::new(encrypted("pw"), json!({})).await;
+    tree.publish(&tree.parent, json!({"pw": "swordfish-parent"})).await;
+    let added = tree.publish(&tree.child, json!({"pw": "swordfish-child"})).await;
+    let deletion = tree.open(&tree.child, changes(json!({"pw": null}))).await;
+    let inherited = format!("(secret) (from {})", tree.parent);
+    assert_eq!(summaries(&added), [format!("{inherited} → (secret)")]);
+    assert_eq!(summaries(&deletion), [format!("(secret) → {inherited}")]);
+    assert_eq!(deletion["review"]["effective"][0]["after"]["sensitive"], true);
+    for request in [added, deletion] {
+        assert!(!request.to_string().contains("swordfish"), "{request}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deleting_an_override_cannot_reveal_a_plain_value_of_a_secret() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.parent, json!({"pw": "plain"})).await;
+    tree.govern(&tree.child, encrypted("pw")).await;
+    tree.publish(&tree.child, json!({"pw": "sealed"})).await;
+    assert_violates(&tree.delete(&tree.child, "pw").await, "x-confman-encrypted");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_dry_run_reports_plain_values_of_a_key_that_becomes_encrypted() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
+    for namespace in [&tree.parent, &tree.child] {
+        let path = format!("/namespaces{namespace}:schema?dryRun=true");
+        let report = tree.user("ada").put(&path, encrypted("pw")).await;
+        assert_eq!(each(&report.json()["live"], "keyword"), ["x-confman-encrypted"]);
+        assert!(report.text.contains("version"), "{}", report.text);
+        assert!(!report.text.contains("swordfish"), "{}", report.text);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn binding_a_schema_warns_of_plain_values_until_they_are_replaced() {
+    let tree = Tree::parent(json!({})).await;
+    tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
+    let created = tree.create(&tree.child, encrypted("pw")).await;
+    let path = format!("/namespaces{}:schema", tree.parent);
+    let bound = tree.user("ada").put(&path, encrypted("pw")).await;
+    for answer in [created, bound] {
+        answer.assert_status(200);
+        assert_eq!(warnings(&answer.json()), ["PlainSecret"]);
+        assert!(!answer.text.contains("swordfish"), "{}", answer.text);
+    }
+    tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
+    let report = tree
+        .user("ada")
+        .put(&format!("{path}?dryRun=true"), encrypted("pw"))
+        .await;
+    assert_eq!(report.json()["live"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn values_from_before_a_key_was_secret_are_refused_with_the_real_cause() {
+    let tree = Tree::parent(json!({})).await;
+    let parent = &tree.parent;
+    tree.publish(parent, json!({"rolled": "old", "undone": "old"})).await;
+    let undoable = tree.publish_undoable(parent, json!({"undone": "new"})).await;
+    let older = tree.open(parent, changes(json!({"requested": "old"}))).await;
+    let draft = tree.user("eve").put(&format!("/drafts{parent}/drafted"), "old").await;
+    draft.assert_status(200);
+    let all_secret = schema(json!({"additionalProperties": {"x-confman-encrypted": true}}));
+    tree.govern(parent, all_secret).await;
+    tree.publish(parent, json!({"rolled": "new"})).await;
+
+    assert_not_sealed(&tree.decide("pat", &older, "approve").await);
+    assert_not_sealed(&tree.submit(parent, json!({"key": "drafted"})).await);
+    assert_not_sealed(&tree.roll_back(parent, "rolled", 1).await);
+    assert_not_sealed(&tree.undo(&undoable).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn plain_values_are_not_published_once_a_child_marks_them_encrypted() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    let parent = &tree.parent;
+    tree.publish(parent, json!({"pw": "old"})).await;
+    let undoable = tree.publish_undoable(parent, json!({"pw": "new"})).await;
+    let older = tree.open(parent, changes(json!({"pw": "newer"}))).await;
+    tree.govern(&tree.child, encrypted("pw")).await;
+    assert_not_sealed(&tree.roll_back(parent, "pw", 1).await);
+    assert_not_sealed(&tree.undo(&undoable).await);
+    assert_not_sealed(&tree.decide("pat", &older, "approve").await);
+}

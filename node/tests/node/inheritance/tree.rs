@@ -1,0 +1,314 @@
+//! A parent and its child for one test, on a node that is shared by the tests running at the same time.
+//!
+//! `/` needs no approval. Ada and Bob are its admins. In the parent, Amy and Abe are admins, Pat, Pam and Pia publishers, and Eve
+//! is an editor.
+
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Weak};
+
+use confman_api::problem::ProblemType;
+use confman_core::ids::Timestamp;
+use confman_node::time::now;
+use reqwest::Method;
+use serde_json::{Value, json};
+use tokio::sync::Mutex;
+
+use crate::cluster::{Cluster, Settings};
+use crate::http::{Answer, Api, Call};
+use crate::identity::{Tokens, cluster_of};
+use crate::wait::eventually;
+
+static NODE: Mutex<Weak<(Tokens, Cluster)>> = Mutex::const_new(Weak::new());
+static TREES: AtomicU32 = AtomicU32::new(0);
+
+pub(super) struct Tree {
+    node: Arc<(Tokens, Cluster)>,
+    pub(super) parent: String,
+    pub(super) child: String,
+}
+
+impl Tree {
+    /// Creates the parent only.
+    pub(super) async fn parent(governance: Value) -> Self {
+        let mut shared = NODE.lock().await;
+        let node = if let Some(node) = shared.upgrade() {
+            node
+        } else {
+            let tokens = Tokens::new();
+            let cluster = cluster_of(&tokens, Settings::nodes(1).direct_writes()).await;
+            Arc::new((tokens, cluster))
+        };
+        *shared = Arc::downgrade(&node);
+        drop(shared);
+        let parent = format!("/tree{}", TREES.fetch_add(1, Ordering::Relaxed));
+        let child = format!("{parent}/child");
+        let tree = Self { node, parent, child };
+        let roles = json!({"roles": {
+            "admin": users(&["amy", "abe"]),
+            "publisher": users(&["pat", "pam", "pia"]),
+            "editor": users(&["eve"]),
+        }});
+        tree.create(&tree.parent, merged(roles, governance))
+            .await
+            .assert_status(200);
+        tree
+    }
+
+    pub(super) async fn new(parent: Value, child: Value) -> Self {
+        let tree = Self::parent(parent).await;
+        tree.create(&tree.child, child).await.assert_status(200);
+        tree
+    }
+
+    /// An unreviewed parent that has turned `protectInherited` off.
+    pub(super) async fn unprotected(child: Value) -> Self {
+        let tree = Self::parent(json!({})).await;
+        let workflow = json!({"requireApproval": false, "protectInherited": false});
+        tree.govern(&tree.parent, json!({"workflow": workflow})).await;
+        tree.create(&tree.child, child).await.assert_status(200);
+        tree
+    }
+
+    pub(super) fn cluster(&self) -> &Cluster {
+        &self.node.1
+    }
+
+    pub(super) fn user(&self, name: &str) -> Api {
+        self.node.0.api(self.cluster(), name)
+    }
+
+    pub(super) async fn create(&self, path: &str, governance: Value) -> Answer {
+        let body = json!({"governance": governance});
+        self.user("ada").put(&format!("/namespaces{path}"), body).await
+    }
+
+    pub(super) async fn namespace(&self, path: &str) -> Value {
+        self.user("ada").get(&format!("/namespaces{path}")).await.json()
+    }
+
+    /// Ada submits new values for some governance fields.
+    pub(super) async fn update(&self, path: &str, fields: Value) -> Answer {
+        let present = self.namespace(path).await["settings"]["governance"].take();
+        self.create(path, merged(present, fields)).await
+    }
+
+    /// Changes governance fields, with the admins' approvals where they are needed.
+    pub(super) async fn govern(&self, path: &str, fields: Value) {
+        self.enact(self.update(path, fields).await).await;
+    }
+
+    /// Ada sets or clears `final` on a key of the parent.
+    pub(super) async fn set_final(&self, key: &str, is_final: bool) -> Answer {
+        let path = format!("/config{}/{key}:meta", self.parent);
+        self.user("ada").patch(&path, json!({"final": is_final})).await
+    }
+
+    pub(super) async fn enact(&self, answer: Answer) {
+        if answer.status != 200 {
+            let request = self.pending(&answer).await;
+            let decided = self.approve_by(&request, &["bob", "amy", "abe"]).await;
+            assert_eq!(decided["state"], "Published", "{decided}");
+        }
+    }
+
+    /// The request that a 202 names.
+    pub(super) async fn pending(&self, answer: &Answer) -> Value {
+        answer.assert_status(202);
+        let body = answer.json();
+        self.read(&json!({"id": body.get("requestId").unwrap_or(&body["id"])}))
+            .await
+    }
+
+    pub(super) async fn read(&self, request: &Value) -> Value {
+        let answer = self.user("ada").get(&path(request)).await;
+        answer.assert_status(200);
+        answer.json()
+    }
+
+    /// Pat writes directly.
+    pub(super) async fn write(&self, namespace: &str, key: &str, value: Value) -> Answer {
+        self.user("pat").put(&format!("/config{namespace}/{key}"), value).await
+    }
+
+    pub(super) async fn delete(&self, namespace: &str, key: &str) -> Answer {
+        self.user("pat").delete(&format!("/config{namespace}/{key}")).await
+    }
+
+    pub(super) async fn roll_back(&self, namespace: &str, key: &str, version: u64) -> Answer {
+        let path = format!("/rollback{namespace}/{key}");
+        self.user("pat").post(&path, json!({"toVersion": version})).await
+    }
+
+    /// Eve submits `body`.
+    pub(super) async fn submit(&self, namespace: &str, body: Value) -> Answer {
+        let body = merged(json!({"namespace": namespace}), body);
+        self.user("eve").post("/publish-requests", body).await
+    }
+
+    pub(super) async fn dry_run(&self, namespace: &str, body: Value) -> Answer {
+        let body = merged(json!({"namespace": namespace}), body);
+        self.user("eve").post("/publish-requests?dryRun=true", body).await
+    }
+
+    /// Submits `body`, and returns the request with its review.
+    pub(super) async fn open(&self, namespace: &str, body: Value) -> Value {
+        let answer = self.submit(namespace, body).await;
+        answer.assert_status(201);
+        self.read(&answer.json()).await
+    }
+
+    pub(super) async fn decide(&self, name: &str, request: &Value, action: &str) -> Answer {
+        let body = json!({"digest": request["digest"]});
+        self.user(name).post(&format!("{}/{action}", path(request)), body).await
+    }
+
+    /// Approves by one person after the other while the request is pending.
+    pub(super) async fn approve_by(&self, request: &Value, names: &[&str]) -> Value {
+        for name in names {
+            let answer = self.decide(name, request, "approve").await;
+            answer.assert_status(200);
+            if answer.json()["state"] != "PendingReview" {
+                break;
+            }
+        }
+        self.read(request).await
+    }
+
+    /// Submits `body` and has publishers approve it.
+    pub(super) async fn approved(&self, namespace: &str, body: Value) -> Value {
+        let request = self.open(namespace, body).await;
+        self.approve_by(&request, &["pat", "pam", "pia"]).await
+    }
+
+    pub(super) async fn publish_body(&self, namespace: &str, body: Value) -> Value {
+        let request = self.approved(namespace, body).await;
+        assert_eq!(request["state"], "Published", "{request}");
+        request
+    }
+
+    pub(super) async fn publish(&self, namespace: &str, values: Value) -> Value {
+        self.publish_body(namespace, changes(values)).await
+    }
+
+    pub(super) async fn publish_undoable(&self, namespace: &str, values: Value) -> Value {
+        self.publish_body(namespace, undoable(values)).await
+    }
+
+    /// Eve, the requester, undoes alone.
+    pub(super) async fn undo(&self, request: &Value) -> Answer {
+        self.decide("eve", request, "undo").await
+    }
+
+    /// Waits until the request is neither pending nor held.
+    pub(super) async fn finished(&self, request: &Value) -> Value {
+        eventually("the request is finished", async || {
+            let found = self.read(request).await;
+            let is_open = found["state"] == "Approved" || found["state"] == "PendingReview";
+            if is_open { Err(found) } else { Ok(found) }
+        })
+        .await
+    }
+
+    /// The value of `key` in the effective view; null if there is none.
+    pub(super) async fn effective(&self, namespace: &str, key: &str) -> Value {
+        let answer = self.user("ada").get(&format!("/effective{namespace}/{key}")).await;
+        if answer.status == 404 {
+            return Value::Null;
+        }
+        answer.assert_status(200);
+        answer.json()["value"].take()
+    }
+
+    /// What Spring serves to `name` for the parent as the application and the child as its profile.
+    pub(super) async fn spring(&self, name: &str) -> Answer {
+        let url = format!("http://{}/spring/-{}", self.cluster().http_address(0), self.child);
+        let token = self.node.0.token(json!({"sub": name}));
+        Call::new(Method::GET, url, None)
+            .header("authorization", format!("Bearer {token}"))
+            .await
+    }
+}
+
+pub(super) fn path(request: &Value) -> String {
+    format!("/publish-requests/{}", request["id"].as_str().expect("an ID"))
+}
+
+pub(super) fn users(names: &[&str]) -> Value {
+    names.iter().map(|name| format!("user:corp/{name}")).collect()
+}
+
+pub(super) fn merged(mut base: Value, fields: Value) -> Value {
+    if let (Some(base), Value::Object(fields)) = (base.as_object_mut(), fields) {
+        base.extend(fields);
+    }
+    base
+}
+
+/// A request body for `values`, where null is a deletion.
+#[expect(clippy::needless_pass_by_value, reason = "callers pass literals")]
+pub(super) fn changes(values: Value) -> Value {
+    let changes = values.as_object().expect("an object").iter().map(|(key, value)| {
+        if value.is_null() {
+            return json!({"key": key, "operation": "Delete"});
+        }
+        json!({"key": key, "value": value})
+    });
+    json!({"changes": changes.collect::<Value>()})
+}
+
+pub(super) fn undoable(values: Value) -> Value {
+    merged(changes(values), json!({"undoWindow": "7d"}))
+}
+
+pub(super) fn scheduled(values: Value) -> Value {
+    let soon = Timestamp::from_millis(now().as_millis() + 3000);
+    merged(changes(values), json!({"publishAt": soon}))
+}
+
+pub(super) fn reviewed(approvers: u8) -> Value {
+    json!({"workflow": {"minApprovers": approvers}})
+}
+
+pub(super) fn frozen() -> Value {
+    json!({"freeze": {}})
+}
+
+pub(super) fn unfrozen() -> Value {
+    json!({"freeze": null})
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "callers pass literals")]
+pub(super) fn schema(schema: Value) -> Value {
+    json!({"schema": {"inline": schema.to_string()}})
+}
+
+pub(super) fn encrypted(key: &str) -> Value {
+    schema(json!({"properties": {key: {"x-confman-encrypted": true}}}))
+}
+
+/// One member of each item of a list that may be absent.
+pub(super) fn each<'a>(list: &'a Value, member: &str) -> Vec<&'a str> {
+    let items = list.as_array().into_iter().flatten();
+    items.map(|item| item[member].as_str().unwrap_or("")).collect()
+}
+
+pub(super) fn warnings(body: &Value) -> Vec<&str> {
+    each(&body["warnings"], "code")
+}
+
+pub(super) fn summaries(request: &Value) -> Vec<&str> {
+    each(&request["review"]["effective"], "summary")
+}
+
+#[track_caller]
+pub(super) fn assert_rejected(answer: &Answer, code: &str) {
+    let is_it = answer.status >= 400 && answer.json()["rejection"].get(code).is_some();
+    assert!(is_it, "expected {code}: {} {}", answer.status, answer.text);
+}
+
+#[track_caller]
+pub(super) fn assert_violates(answer: &Answer, keyword: &str) {
+    answer.assert_problem(ProblemType::ValidationFailed);
+    let found = each(&answer.json()["violations"], "keyword").contains(&keyword);
+    assert!(found, "expected {keyword}: {}", answer.text);
+}
