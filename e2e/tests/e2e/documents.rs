@@ -28,6 +28,9 @@ not exist for them. Errors are [problems](../problems/) (RFC 9457), sizes and ti
 segments; its slashes may be encoded as `%2F`. An answer carries `X-Correlation-Id` and `traceparent`, and `Confman-Index` where it is
 read from the log: it holds everything up to that index at least.
 
+`/api/config` and `/api/admin`, and the paths below them, redirect (308) to the same path and query under `/api/v1`, for every method.
+Use `curl -L`, or call `/api/v1` directly to save the round trip.
+
 Every operation may also be answered with: ";
 
 const ABOVE_FLAGS: &str = "\

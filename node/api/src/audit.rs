@@ -4,6 +4,8 @@
 //! query asks for, without those in between. An export (`application/x-ndjson`) is the whole chain as [`AuditLine`]s: what
 //! is not shown is a stub, so that every export can be verified. `docs/reference/audit-format.md` describes both.
 
+mod values;
+
 use confman_core::audit::{AuditEvent, AuditStub};
 use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, NamespacePath, Timestamp};
@@ -14,6 +16,7 @@ use utoipa::ToSchema;
 
 pub use confman_core::audit::{AuditAction, Chain, ChainError};
 
+pub use self::values::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
 use crate::config::PositionView;
 
 /// One event. `hash` is SHA-256 over the canonical JSON (RFC 8785) of the event without `hash`.
@@ -205,6 +208,8 @@ pub struct AuditEventSchema {
 #[schema(as = AuditActor, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct AuditActorSchema {
+    /// With `values=true`; not hashed.
+    r#type: Option<ActorType>,
     /// The principal, e.g. `user:ada`.
     principal: String,
     /// The groups that gave the right to it, as the stamp names them.
@@ -239,6 +244,20 @@ pub struct AuditChangeSchema {
     previous_digest: Option<String>,
     /// Digest now.
     new_digest: Option<String>,
+    /// With `values=true`: the value before, any JSON including `null`; binary as a base64 string. Not hashed.
+    #[schema(value_type = Option<Value>)]
+    previous_value: Option<()>,
+    /// Type of `previousValue`.
+    previous_type: Option<String>,
+    /// With `values=true`: why `previousValue` is absent although the key had a value.
+    previous_value_omitted: Option<OmissionReason>,
+    /// With `values=true`: the published value; absent for a deletion. Not hashed.
+    #[schema(value_type = Option<Value>)]
+    new_value: Option<()>,
+    /// Type of `newValue`.
+    new_type: Option<String>,
+    /// With `values=true`: why `newValue` is absent although a value was published.
+    new_value_omitted: Option<OmissionReason>,
 }
 
 /// Shape of the workflow of an event.

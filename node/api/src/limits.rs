@@ -84,6 +84,7 @@ limits! {
         "Most publish requests scanned for one page of their list.";
     CURSOR = "cursor", 2_048, "bytes", "Longest cursor.";
     AUDIT_WALK = "audit-walk", 10_000, "events", "Most audit events scanned for one page; it may be empty and have a cursor.";
+    AUDIT_VALUES = "audit-values", 4 * 1024 * 1024, "bytes", "Bytes of values at which an audit page with `values=true` ends; its last event may exceed this.";
     AUDIT_VERIFY = "audit-verify", 100_000, "events", "Most audit events verified by one call of `audit:verify`.";
     AUDIT_WALKS = "audit-walks", 4, "walks", "Concurrent audit exports and verifications per node; others wait.";
     AUDIT_LINE = "audit-line", 1024 * 1024, "bytes", "Longest line of an audit export that is verified.";

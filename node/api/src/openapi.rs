@@ -58,6 +58,7 @@ fn openapi() -> OpenApi {
 fn description() -> String {
     let mut text = String::from(
         "A governed, hierarchical configuration store. Values are published by reviewed requests and read here.\n\n\
+         `/api/config` and `/api/admin`, and the paths below them, redirect (308) to the same path under `/api/v1`.\n\n\
          Every error is a problem (RFC 9457). Its `type` is one of:\n\n| Type | Status | Title |\n|---|---|---|\n",
     );
     for kind in ProblemType::ALL {

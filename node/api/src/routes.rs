@@ -7,8 +7,8 @@ pub(crate) mod operation;
 mod parameters;
 
 use self::operation::{
-    AUDIT_HEADERS, Body, IDEMPOTENT, LOOSENS, OPENS_REQUEST, Operation, Success, VALUE_HEADERS, VIEW_HEADERS,
-    WATCH_HEADERS,
+    AUDIT_HEADERS, Body, IDEMPOTENT, LISTING_HEADERS, LOOSENS, OPENS_REQUEST, Operation, Success, VALUE_HEADERS,
+    VIEW_HEADERS, WATCH_HEADERS,
 };
 pub use self::parameters::Parameter;
 use self::parameters::{
@@ -147,7 +147,7 @@ macro_rules! routes {
 
 routes! {
     ListRoot: Public Get "/api/v1/config", Known, "Lists the keys of the root namespace", READ_CONFIG,
-        headers: VALUE_HEADERS, success: Success::Json("a page of keys", &["KeyPage"]);
+        headers: VALUE_HEADERS, success: Success::Listing("a page of keys", &["KeyPage"]);
     ReadConfig: Public Get "/api/v1/config/{*path}", Known,
         "Reads the value of a key, or lists the keys of a namespace, whichever the path names; `KEY:meta` is what people \
          say about the key", READ_CONFIG,
@@ -168,20 +168,20 @@ routes! {
         headers: VIEW_HEADERS, success: Success::ViewOrValue;
     History: Public Get "/api/v1/history/{*path}", Known,
         "Lists the versions of a key, newest first; of `KEY:diff`: what changed between two of them", READ_HISTORY,
-        success: Success::Json("a page of versions, or of KEY:diff the difference",
+        headers: LISTING_HEADERS, success: Success::Listing("a page of versions, or of KEY:diff the difference",
             &["VersionPage", "VersionDiffView"]);
     DraftsRoot: Public Get "/api/v1/drafts", Known, "Lists the drafts of the root namespace", PAGED,
-        success: Success::Json("a page of drafts", &["DraftPage"]);
+        headers: LISTING_HEADERS, success: Success::Listing("a page of drafts", &["DraftPage"]);
     ReadDraft: Public Get "/api/v1/drafts/{*path}", Known,
         "Reads the draft of a key, or lists the drafts of a namespace, whichever the path names", PAGED,
-        success: Success::Json("a draft, or a page of drafts", &["DraftView", "DraftPage"]);
+        headers: LISTING_HEADERS, success: Success::Listing("a draft, or a page of drafts", &["DraftPage", "DraftView"]);
     WriteDraft: Public Put "/api/v1/drafts/{*path}", Known, "Writes the draft of a key", WRITE_VALUE,
         headers: IDEMPOTENT, body: Body::Value, success: Success::Json("the draft is written", &["DraftWrittenView"]);
     DeleteDraft: Public Delete "/api/v1/drafts/{*path}", Known, "Deletes the draft of a key", NONE,
         headers: IDEMPOTENT, success: Success::NoContent;
     ListPublishRequests: Public Get "/api/v1/publish-requests", Known,
         "Lists publish requests, the last submitted first; a page may have few items and not be the last", LIST_REQUESTS,
-        success: Success::Json("a page of publish requests", &["PublishRequestPage"]);
+        headers: LISTING_HEADERS, success: Success::Listing("a page of publish requests", &["PublishRequestPage"]);
     OpenPublishRequest: Public Post "/api/v1/publish-requests", Known,
         "Submits a change of one key, or a change set", SUBMIT,
         headers: IDEMPOTENT, body: Body::Json(&["OpenRequestBody", "ChangeSetBody"]),
@@ -202,7 +202,7 @@ routes! {
         headers: IDEMPOTENT, body: Body::Json(&["NamedRollbackBody"]),
         success: Success::Json("the new version", &["WrittenView"]), accepted: OPENS_REQUEST;
     ListNamespaces: Public Get "/api/v1/namespaces", Known, "Lists the namespaces that the caller may read", PAGED,
-        success: Success::Json("a page of namespaces", &["NamespacePage"]);
+        headers: LISTING_HEADERS, success: Success::Listing("a page of namespaces", &["NamespacePage"]);
     CreateNamespace: Public Post "/api/v1/namespaces", Known, "Creates a namespace", NONE,
         headers: IDEMPOTENT, body: Body::Json(&["CreateNamespaceBody"]),
         success: Success::Created("the namespace is there", "NamespaceWrittenView");
@@ -247,7 +247,7 @@ routes! {
         success: Success::Created("the key; its text is never shown again", "KeyIssuedView");
     ListKeys: Public Get "/api/v1/keys", Known,
         "Lists the API keys of the cluster whose admin the caller is; their hashes are never shown", PAGED,
-        success: Success::Json("a page of API keys", &["ApiKeyPage"]);
+        headers: LISTING_HEADERS, success: Success::Listing("a page of API keys", &["ApiKeyPage"]);
     RevokeKey: Public Delete "/api/v1/keys/{*name}", Known, "Revokes an API key immediately", NONE,
         headers: IDEMPOTENT, success: Success::NoContent;
     ClusterStatus: Public Get "/api/v1/admin/status", Known,
@@ -258,7 +258,7 @@ routes! {
         "Changes the authentication settings through a publish request", NONE,
         headers: IDEMPOTENT, body: Body::Json(&[]), accepted: LOOSENS;
     ReadStampKeys: Public Get "/api/v1/admin/stamp-keys", Known, "Lists the keys that admission stamps with", READ_ONE,
-        success: Success::Json("the keys", &["StampKeysView"]);
+        headers: LISTING_HEADERS, success: Success::Listing("the keys", &["StampKeysView"]);
     AddStampKey: Public Post "/api/v1/admin/stamp-keys", Known, "Adds a stamp key once another admin approves", NONE,
         headers: IDEMPOTENT, body: Body::Json(&["StampKey"]),
         success: Success::Json("it was there already", &["StampKey"]), accepted: LOOSENS;
@@ -272,7 +272,7 @@ routes! {
     TakeBackup: Public Post "/api/v1/admin/backup", Known, "Takes a backup from the node that answers", NONE,
         success: Success::Json("the backup", &["BackupView"]);
     ListBackups: Public Get "/api/v1/admin/backups", Known, "Lists the complete backups of the cluster", NONE,
-        success: Success::Json("the backups", &["BackupsView"]);
+        headers: LISTING_HEADERS, success: Success::Listing("the backups", &["BackupsView"]);
     Whoami: Public Get "/api/v1/whoami", Known, "Returns the caller's identity and roles", NONE,
         success: Success::Json("the caller", &["WhoamiView"]);
     Spring: Public Get "/spring/{root}/{application}/{profiles}", Known,

@@ -1,5 +1,6 @@
 //! Content negotiation and response encoding.
 
+pub(crate) mod listing;
 pub mod negotiate;
 pub mod render;
 pub mod reply;

@@ -1,5 +1,6 @@
 //! The one entrance: every request of every port passes here, is bounded, authenticated by its row in the route table,
-//! and leaves with its ids, its metrics and, when it failed, a problem. What has no row is denied, except the console's files.
+//! and leaves with its ids, its metrics and, when it failed, a problem. What has no row is denied, except the console's files
+//! and the redirects of unversioned paths.
 
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
@@ -7,7 +8,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::State;
-use axum::routing::{MethodFilter, on};
+use axum::routing::{MethodFilter, any, on};
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::{Access, Method, Port, ROUTES, Route, RouteId};
@@ -25,7 +26,8 @@ use super::middleware::observe::Observed;
 use super::response::reply;
 use super::routes::{
     admin, audit, backups, config, console, drafts, effective, health, history, identity, internal, keys, namespaces,
-    parse, poll, projection, publications, publish_requests, rollback, schemas, spring, stamp_keys, watch, whoami,
+    parse, poll, projection, publications, publish_requests, rollback, schemas, spring, stamp_keys, unversioned, watch,
+    whoami,
 };
 use super::{App, SharedApp};
 use crate::net::remote::RemoteAddress;
@@ -35,6 +37,8 @@ use crate::telemetry::trace::Trace;
 
 /// Route label of what has no row.
 const NO_ROUTE: &str = "none";
+/// Method label where the client could send any text as the method.
+const ANY_METHOD: &str = "any";
 
 /// The router of one port.
 pub fn router(app: SharedApp, port: Port) -> Router {
@@ -51,6 +55,16 @@ pub fn router(app: SharedApp, port: Port) -> Router {
             response
         };
         router = router.route(pattern, on(MethodFilter::GET, handler));
+    }
+    for pattern in unversioned::PATTERNS.into_iter().filter(|_| port == Port::Public) {
+        let handler = async move |State(app): State<SharedApp>, request: Request<Body>| {
+            let observed = Observed::begin(ANY_METHOD, pattern, request.headers());
+            let mut response = unversioned::redirect(request.uri())
+                .unwrap_or_else(|problem| refusal(&app, problem, request.uri().path(), &observed));
+            observed.end(&app.metrics, Duration::ZERO, &mut response);
+            response
+        };
+        router = router.route(pattern, any(handler));
     }
     router
         .fallback(unknown_route)
@@ -120,7 +134,7 @@ async fn wrong_method(State(app): State<SharedApp>, request: Request<Body>) -> R
 
 /// The answer to a request without a row.
 fn refuse(app: &App, kind: ProblemType, detail: &str, request: &Request<Body>) -> Response<Body> {
-    let observed = Observed::begin("any", NO_ROUTE, request.headers());
+    let observed = Observed::begin(ANY_METHOD, NO_ROUTE, request.headers());
     let mut response = refusal(app, Problem::new(kind, detail), request.uri().path(), &observed);
     observed.end(&app.metrics, Duration::ZERO, &mut response);
     response

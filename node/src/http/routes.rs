@@ -24,6 +24,7 @@ pub mod rollback;
 pub mod schemas;
 pub mod spring;
 pub mod stamp_keys;
+pub(super) mod unversioned;
 pub mod watch;
 pub mod whoami;
 pub mod write;

@@ -2,6 +2,7 @@
 //! can be observed.
 
 mod audit;
+mod audit_values;
 mod bad_input;
 mod bootstrap;
 mod canary;
@@ -23,6 +24,7 @@ mod identity;
 mod inheritance;
 mod keys;
 mod kubernetes_logins;
+mod listing_formats;
 mod login;
 mod logs;
 mod membership;
@@ -52,6 +54,7 @@ mod tokens;
 mod trust;
 mod typed_client;
 mod undo;
+mod unversioned_routes;
 mod upgrades;
 mod values;
 mod view_cache;

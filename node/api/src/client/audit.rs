@@ -12,7 +12,7 @@ use super::public::path;
 use super::query::Query;
 use super::transport::Patience;
 use super::{Client, ClientError};
-use crate::audit::{AuditEventView, AuditLine, AuditVerifyView};
+use crate::audit::{AuditEventView, AuditEventWithValues, AuditLine, AuditVerifyView};
 use crate::limits;
 use crate::listing::{Page, Paging};
 
@@ -115,12 +115,29 @@ impl Client {
         order: AuditOrder,
         paging: &Paging,
     ) -> Result<Page<AuditEventView>, ClientError> {
+        let query = self.audit_page_query(query, order, paging);
+        self.get(query.behind(&path("audit", namespace))).await
+    }
+
+    /// Like [`Self::audit`], with the values that the events published. Large values make a page shorter. Nodes before
+    /// 0.3.0 refuse it with `invalid-parameter`.
+    pub async fn audit_with_values(
+        &self,
+        namespace: &NamespacePath,
+        query: &AuditQuery,
+        order: AuditOrder,
+        paging: &Paging,
+    ) -> Result<Page<AuditEventWithValues>, ClientError> {
+        let query = self.audit_page_query(query, order, paging).flag("values", true);
+        self.get(query.behind(&path("audit", namespace))).await
+    }
+
+    fn audit_page_query(&self, query: &AuditQuery, order: AuditOrder, paging: &Paging) -> Query {
         let order = match order {
             AuditOrder::NewestFirst => None,
             AuditOrder::OldestFirst => Some("oldest"),
         };
-        let query = query.narrow(self.fresh()).with("order", order).page(paging);
-        self.get(query.behind(&path("audit", namespace))).await
+        query.narrow(self.fresh()).with("order", order).page(paging)
     }
 
     /// Begins an export of the whole chain, oldest first, that shows the events of a namespace and those below it.

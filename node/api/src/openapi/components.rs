@@ -6,8 +6,8 @@ use utoipa::openapi::{ComponentsBuilder, ObjectBuilder, Ref, Schema};
 use super::{API_KEY_SCHEME, BASIC_SCHEME, BEARER_SCHEME, problems};
 use crate::api_keys::{ApiKeyView, IssueKeyBody, KeyIssuedView};
 use crate::audit::{
-    AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditHeadView, AuditResourceSchema, AuditVerifyView,
-    AuditWorkflowSchema, BrokenView,
+    ActorType, AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditHeadView, AuditResourceSchema,
+    AuditVerifyView, AuditWorkflowSchema, BrokenView, OmissionReason,
 };
 use crate::change_set::{ChangeSetBody, KeyChangeBody, KeyChangeView};
 use crate::cluster::{
@@ -104,6 +104,8 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<AuditResourceSchema>()
         .schema_from::<AuditChangeSchema>()
         .schema_from::<AuditWorkflowSchema>()
+        .schema_from::<ActorType>()
+        .schema_from::<OmissionReason>()
         .schema_from::<AuditVerifyView>()
         .schema_from::<AuditHeadView>()
         .schema_from::<BrokenView>()

@@ -13,6 +13,7 @@ use super::{any_content, headers, one_of, problems, reference, text_content};
 fn success(success: Success) -> (&'static str, Response) {
     match success {
         Success::Json(about, schemas) => ("200", json(about, schemas)),
+        Success::Listing(about, schemas) => ("200", listing(about, schemas)),
         Success::Created(about, schema) => ("201", json(about, &[schema])),
         Success::NoContent => ("204", ResponseBuilder::new().description("it is gone").build()),
         Success::ValueOrPage => ("200", value_or_page()),
@@ -59,11 +60,20 @@ fn json(about: &str, schemas: &[&str]) -> Response {
         .build()
 }
 
+fn listing(about: &str, schemas: &[&str]) -> Response {
+    ResponseBuilder::new()
+        .description(about)
+        .content("application/json", one_of(schemas))
+        .content("application/yaml", one_of(schemas.get(..1).unwrap_or_default()))
+        .build()
+}
+
 /// What a path under `/config` names: the value of a key in four representations, or a namespace's keys.
 fn value_or_page() -> Response {
     ResponseBuilder::new()
-        .description("a value, or a page of keys (KeyPage)")
+        .description("a value, or a page of keys (KeyPage, in JSON or YAML)")
         .content("application/json", one_of(&["ConfigValueView", "KeyPage"]))
+        // Clients generated from a released description expect one schema here.
         .content("application/yaml", reference("ConfigValueView"))
         .content("text/plain", text_content())
         .content("application/octet-stream", any_content())
@@ -87,6 +97,7 @@ fn audit() -> Response {
     ResponseBuilder::new()
         .description("a page of events, or an export as lines of JSON")
         .content("application/json", reference("AuditPage"))
+        .content("application/yaml", reference("AuditPage"))
         .content("application/x-ndjson", text_content())
         .build()
 }

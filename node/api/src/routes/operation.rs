@@ -43,6 +43,8 @@ pub(crate) enum Body {
 #[derive(Clone, Copy)]
 pub(crate) enum Success {
     Json(&'static str, Schemas),
+    /// A listing of the first schema, in JSON or YAML. The others are what else the path can name, in JSON only.
+    Listing(&'static str, Schemas),
     Created(&'static str, &'static str),
     NoContent,
     ValueOrPage,
@@ -61,13 +63,18 @@ pub(crate) const IDEMPOTENT: Headers = &[(
 pub(super) const VALUE_HEADERS: Headers = &[
     (
         "Accept",
-        "application/json (default), application/yaml, text/plain or application/octet-stream",
+        "application/json (default) or application/yaml; of a key also text/plain or application/octet-stream. A listing \
+         is JSON unless YAML is preferred",
     ),
     (
         "If-None-Match",
         "digest in quotes: 304 while the live value still has it",
     ),
 ];
+pub(super) const LISTING_HEADERS: Headers = &[(
+    "Accept",
+    "a listing is application/json unless application/yaml is preferred",
+)];
 pub(super) const VIEW_HEADERS: Headers = &[
     (
         "Accept",
@@ -81,7 +88,7 @@ pub(super) const VIEW_HEADERS: Headers = &[
 ];
 pub(super) const AUDIT_HEADERS: Headers = &[(
     "Accept",
-    "application/json (default): a page; application/x-ndjson or application/jsonl: an export of the whole \
-     chain, oldest first, with stubs for what is not shown",
+    "application/json (default) or application/yaml: a page; application/x-ndjson or application/jsonl: an export \
+     of the whole chain, oldest first, with stubs for what is not shown",
 )];
 pub(super) const WATCH_HEADERS: Headers = &[("Last-Event-ID", "id of the last event that was seen: go on after it")];

@@ -90,6 +90,10 @@ pub(super) const READ_AUDIT: &[Parameter] = &[
         name: "to",
         about: "only events before this time (RFC 3339)",
     },
+    Parameter {
+        name: "values",
+        about: "true to add actor.type, change.previousValue and change.newValue, except secrets; not for an export",
+    },
     LIMIT,
     CURSOR,
 ];

@@ -19,6 +19,13 @@ pub fn view_representation(headers: &HeaderMap) -> Result<ViewRepresentation, Pr
     best(headers, ViewRepresentation::ALL, ViewRepresentation::media_type)
 }
 
+/// True if the client prefers YAML to JSON. One that accepts neither gets JSON rather than 406, because released
+/// clients rely on listings that ignore `Accept`.
+pub(crate) fn prefers_yaml(headers: &HeaderMap) -> bool {
+    let candidates = [Representation::Json, Representation::Yaml];
+    best(headers, candidates, Representation::media_type) == Ok(Representation::Yaml)
+}
+
 /// Refuses bytes as text.
 pub fn refuse_unsuited(representation: Representation, value_type: ValueType) -> Result<(), Problem> {
     match (representation, value_type) {

@@ -59,16 +59,22 @@ pub fn not_modified() -> Response<Body> {
 
 /// 200 with JSON.
 pub fn json(value: &impl Serialize) -> Result<Response<Body>, Problem> {
-    match serde_json::to_vec(value) {
-        Ok(body) => Ok(with_body(StatusCode::OK, JSON, body)),
-        Err(error) => {
-            tracing::error!(%error, "an answer cannot be written as JSON");
-            Err(Problem::new(
-                ProblemType::Internal,
-                "the answer cannot be written as JSON",
-            ))
-        }
-    }
+    Ok(with_body(StatusCode::OK, JSON, to_json(value)?))
+}
+
+/// `value` as a JSON document.
+pub(crate) fn to_json(value: &impl Serialize) -> Result<Vec<u8>, Problem> {
+    serde_json::to_vec(value).map_err(|error| {
+        tracing::error!(%error, "an answer cannot be written as JSON");
+        Problem::new(ProblemType::Internal, "the answer cannot be written as JSON")
+    })
+}
+
+/// A JSON document as YAML.
+pub(crate) fn to_yaml(json: &[u8]) -> Result<Vec<u8>, Problem> {
+    let failed = || Problem::new(ProblemType::Internal, "the answer cannot be written as YAML");
+    let yaml = confman_api::yaml::of_json(&String::from_utf8_lossy(json)).ok_or_else(failed)?;
+    Ok(yaml.into_bytes())
 }
 
 /// The answer where a command came to something that it cannot come to.
@@ -87,9 +93,13 @@ pub fn mark_tag(response: &mut Response<Body>, tag: String) {
 /// Tag and number of a published value, and that the answer depends on what is accepted.
 pub fn mark_value(response: &mut Response<Body>, number: u64, digest: &Digest) {
     mark_tag(response, negotiate::etag(digest));
-    let headers = response.headers_mut();
-    headers.insert(VERSION, HeaderValue::from(number));
-    headers.insert(VARY, HeaderValue::from_static("accept"));
+    response.headers_mut().insert(VERSION, HeaderValue::from(number));
+    mark_negotiated(response);
+}
+
+/// Tells caches that the response depends on `Accept`.
+pub(crate) fn mark_negotiated(response: &mut Response<Body>) {
+    response.headers_mut().insert(VARY, HeaderValue::from_static("accept"));
 }
 
 /// Says that nobody on the way may keep the answer: there is a secret in it.

@@ -2,6 +2,7 @@
 
 mod export;
 mod filter;
+mod values;
 pub mod verify;
 
 use std::ops::Bound;
@@ -22,7 +23,7 @@ use crate::auth::access::{Namespaces, may};
 use crate::http::App;
 use crate::http::extract::call::{Call, bad_parameter};
 use crate::http::extract::cursor;
-use crate::http::response::reply;
+use crate::http::response::{listing, reply};
 
 /// One page of events, without those that the query does not ask for and those of namespaces that the caller may not
 /// read; or the export.
@@ -37,6 +38,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let limit = call.page_limit()?;
     let range = range_of(call, order, limit)?;
     let exported = export::is_wanted(call)?;
+    let with_values = call.flag("values")?;
     let actor = call.actor()?.clone();
     let may_read = |namespaces: &Namespaces| {
         namespaces.contains_key(&namespace) && may(namespaces, &actor, Action::ReadPublished, &namespace)
@@ -67,17 +69,22 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
             (false, false) => Take::PassOver,
         };
         let page = app.list(move |view| view.audit_below(&namespace, range, take)).await?;
-        reply::json(&page_view(call, limit, page))?
+        let json = if with_values {
+            let page = values::add(app, page).await?;
+            reply::to_json(&page_view(call, limit, page.items, page.next))?
+        } else {
+            let items = page.items.into_iter().map(AuditEventView).collect();
+            reply::to_json(&page_view(call, limit, items, page.next))?
+        };
+        listing::from_json(call.headers(), json).await?
     };
     reply::mark_seen(&mut response, seen);
     Ok(response)
 }
 
-fn page_view(call: &Call, limit: usize, page: confman_store::Page<AuditEvent, AuditPosition>) -> Page<AuditEventView> {
-    let next_cursor = page
-        .next
-        .map(|AuditPosition { index, seq }| cursor::encode(call, &format!("{index}.{seq}")));
-    Page::new(page.items.into_iter().map(AuditEventView).collect(), limit, next_cursor)
+fn page_view<T>(call: &Call, limit: usize, items: Vec<T>, next: Option<AuditPosition>) -> Page<T> {
+    let next_cursor = next.map(|AuditPosition { index, seq }| cursor::encode(call, &format!("{index}.{seq}")));
+    Page::new(items, limit, next_cursor)
 }
 
 fn range_of(call: &Call, order: Order, limit: usize) -> Result<AuditRange, Problem> {

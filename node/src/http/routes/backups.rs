@@ -11,7 +11,7 @@ use http::Response;
 use super::{admin, write};
 use crate::http::App;
 use crate::http::extract::call::Call;
-use crate::http::response::reply;
+use crate::http::response::{listing, reply};
 use crate::tasks::backup::TakeError;
 
 /// Takes one, and answers once it is complete. It is taken to its end also when the caller is gone.
@@ -37,7 +37,7 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         Err(TakeError::NoDestination) => Vec::new(),
         Err(error) => return Err(problem(&error)),
     };
-    reply::json(&BackupsView { items })
+    listing::from_json(call.headers(), reply::to_json(&BackupsView { items })?).await
 }
 
 fn problem(error: &TakeError) -> Problem {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use confman_api::config;
 use confman_api::history::is_hidden;
-use confman_api::problem::{Problem, ProblemType};
+use confman_api::problem::Problem;
 use confman_api::reading::Representation;
 use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
@@ -139,18 +139,11 @@ pub(super) fn represent(
     negotiate::refuse_unsuited(representation, value.value_type())?;
     let body = match representation {
         Representation::Json => document(),
-        Representation::Yaml => yaml(&document())?,
+        Representation::Yaml => reply::to_yaml(&document())?,
         Representation::Text | Representation::Octets => value.canonical_bytes().to_vec(),
     };
     let content_type = HeaderValue::from_static(representation.media_type());
     Ok(reply::with_body(StatusCode::OK, content_type, body))
-}
-
-/// A JSON document as YAML.
-pub(super) fn yaml(json: &[u8]) -> Result<Vec<u8>, Problem> {
-    let failed = || Problem::new(ProblemType::Internal, "the answer cannot be written as YAML");
-    let yaml = confman_api::yaml::of_json(&String::from_utf8_lossy(json)).ok_or_else(failed)?;
-    Ok(yaml.into_bytes())
 }
 
 /// Value and metadata as JSON.

@@ -25,7 +25,7 @@ use http::header::{CONTENT_ENCODING, VARY};
 use http::{HeaderValue, Response, StatusCode};
 
 use super::collisions::oldest_first;
-use super::config::{represent, yaml};
+use super::config::represent;
 use crate::auth::access::{self, Namespaces, lineage};
 use crate::auth::known::Known;
 use crate::http::App;
@@ -327,7 +327,7 @@ fn render(
     };
     match form.representation {
         ViewRepresentation::Json => document(),
-        ViewRepresentation::Yaml => yaml(&document()?),
+        ViewRepresentation::Yaml => reply::to_yaml(&document()?),
         ViewRepresentation::Dotenv => {
             let file = dotenv::render(values(), form.dialect);
             match file.omitted.first() {

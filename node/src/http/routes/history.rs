@@ -17,7 +17,7 @@ use crate::auth::access::{Namespaces, may};
 use crate::http::App;
 use crate::http::extract::call::{Call, bad_parameter, not_found, refuse_parameters};
 use crate::http::extract::cursor;
-use crate::http::response::reply;
+use crate::http::response::{listing, reply};
 use crate::raft::read::Seen;
 
 const PREFIX: &str = "/api/v1/history";
@@ -61,7 +61,7 @@ async fn list(app: &App, call: &Call, key: KeyTarget, seen: Seen) -> Result<Resp
         ..VersionView::of(version, values)
     };
     let items = page.items.into_iter().map(shown).collect();
-    reply::json_as_of(seen, &Page::new(items, limit, next_cursor))
+    listing::as_of(call.headers(), seen, Page::new(items, limit, next_cursor)).await
 }
 
 fn versions(

@@ -19,7 +19,7 @@ use crate::auth::api_keys::{digest_of, generate};
 use crate::http::App;
 use crate::http::extract::call::{Call, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
-use crate::http::response::reply;
+use crate::http::response::{listing, reply};
 use crate::time::now;
 
 const PREFIX: &str = "/api/v1/keys/";
@@ -112,7 +112,7 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         .iter()
         .map(|record| ApiKeyView::of(record, app.authenticator.last_used(&record.name)));
     let next = page.next.map(|last| cursor::encode(call, &last));
-    reply::json_as_of(seen, &Page::new(items.collect(), limit, next))
+    listing::as_of(call.headers(), seen, Page::new(items.collect(), limit, next)).await
 }
 
 /// Ends a key at once.

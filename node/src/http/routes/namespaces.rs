@@ -23,7 +23,7 @@ use crate::auth::access::{Namespaces, lineage, may};
 use crate::http::App;
 use crate::http::extract::call::{Call, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
-use crate::http::response::{negotiate, reply};
+use crate::http::response::{listing, negotiate, reply};
 use crate::time::now;
 
 const PREFIX: &str = "/api/v1/namespaces";
@@ -61,7 +61,12 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         .filter_map(|path| namespaces.get(path))
         .map(|namespace| NamespaceView::within(namespace, &lineage(&namespaces, &namespace.path), now()))
         .collect();
-    reply::json_as_of(seen, &confman_api::listing::Page::new(items, limit, next))
+    listing::as_of(
+        call.headers(),
+        seen,
+        confman_api::listing::Page::new(items, limit, next),
+    )
+    .await
 }
 
 /// One namespace, or a part of it.

@@ -82,7 +82,11 @@ async fn wait_after(app: &App, call: &Call, wait: Duration, index: &str) -> Resu
     let mut watcher = app.feed.watch(place, interest, filter, position);
     match timeout_at(give_up, change(app, call, &mut watcher)).await {
         Ok(Awaited::Answerable) => Ok(None),
-        Ok(Awaited::Over) | Err(_) => unchanged(app, watcher.seen_index()).await.map(Some),
+        Ok(Awaited::Over) | Err(_) => {
+            let mut response = unchanged(app, watcher.seen_index()).await?;
+            reply::mark_negotiated(&mut response);
+            Ok(Some(response))
+        }
     }
 }
 

@@ -24,7 +24,6 @@ use confman_store::{ReadError, Room, StateReader};
 use http::Response;
 
 use super::collisions::oldest_first;
-use super::config::yaml;
 use super::effective::layers;
 use crate::auth::access::lineage;
 use crate::http::App;
@@ -220,7 +219,7 @@ fn project(versions: Vec<Version>, schemas: &Holding, format: ProjectionFormat) 
             data.insert("config.properties".to_owned(), properties::render(values()));
         }
         None if format == ProjectionFormat::Yaml => {
-            let text = yaml(object(values()).as_bytes())?;
+            let text = reply::to_yaml(object(values()).as_bytes())?;
             data.insert("config.yaml".to_owned(), String::from_utf8_lossy(&text).into_owned());
         }
         None => drop(data.insert("config.json".to_owned(), object(values()))),

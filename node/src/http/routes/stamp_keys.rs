@@ -15,14 +15,14 @@ use super::write;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::call::{Call, storage_problem};
-use crate::http::response::reply;
+use crate::http::response::listing;
 
 /// Every key.
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let seen = write::fresh(app, call, (Action::Govern, &NamespacePath::root())).await?;
     let keys = app.reader.state().read(|view| view.stamp_keys());
     let keys = keys.map_err(|error| storage_problem(&error))?;
-    reply::json_as_of(seen, &StampKeysView { items: keys })
+    listing::as_of(call.headers(), seen, StampKeysView { items: keys }).await
 }
 
 /// 200 if the very key is there already, 202 with the request that another admin decides.

@@ -19,6 +19,7 @@ use tokio::sync::Semaphore;
 
 use super::App;
 use crate::http::extract::call::{Call, bad_parameter, refuse_parameters};
+use crate::http::response::reply;
 
 /// Media types that ask for an export; the first is what it is answered with.
 const LINES: [&str; 2] = ["application/x-ndjson", "application/jsonl"];
@@ -52,6 +53,12 @@ pub(super) fn is_wanted(call: &Call) -> Result<bool, Problem> {
             &["cursor", "limit"],
             "is for pages; an export is always the whole chain",
         )?;
+        if call.flag("values")? {
+            return Err(bad_parameter(
+                "values",
+                "is for pages; an export has only the hashed fields, so that it can be verified",
+            ));
+        }
         if call.parameter("order") == Some("newest") {
             return Err(bad_parameter(
                 "order",
@@ -105,6 +112,7 @@ pub(super) async fn export(app: &App, subject: Subject) -> Result<Response<Body>
     let headers = response.headers_mut();
     headers.insert(http::header::CONTENT_TYPE, HeaderValue::from_static(LINES[0]));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    reply::mark_negotiated(&mut response);
     Ok(response)
 }
 

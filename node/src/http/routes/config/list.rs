@@ -11,7 +11,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use confman_store::{AuditPosition, AuditRange, LiveRange, Order, ReadError, Room, SnapshotView, Take};
-use http::{Response, StatusCode};
+use http::Response;
 
 use super::App;
 use crate::auth::access::{Namespaces, may};
@@ -19,7 +19,7 @@ use crate::auth::known::Known;
 use crate::http::extract::call::{Call, bad_parameter, storage_problem};
 use crate::http::extract::cursor;
 use crate::http::open;
-use crate::http::response::reply;
+use crate::http::response::{listing, reply};
 use crate::raft::read::Seen;
 use crate::secrets::Secrets;
 
@@ -98,7 +98,7 @@ pub(super) async fn list(
     };
     serde_json::to_writer(&mut body, &pagination).map_err(|error| storage_problem(&error))?;
     body.push(b'}');
-    let mut response = reply::with_body(StatusCode::OK, reply::JSON, body);
+    let mut response = listing::from_json(call.headers(), body).await?;
     if with_values {
         // There may be a secret among them.
         reply::mark_secret(&mut response);

@@ -10,7 +10,7 @@ use super::shown;
 use crate::http::App;
 use crate::http::extract::call::Call;
 use crate::http::extract::cursor;
-use crate::http::response::reply;
+use crate::http::response::listing;
 use crate::raft::read::Seen;
 
 /// One page of `namespace`, whose drafts the caller may read.
@@ -28,8 +28,6 @@ pub(super) async fn list(
         .await?;
     let next_cursor = page.next.map(|key| cursor::encode(call, key.as_str()));
     let items = page.items.into_iter().map(|draft| shown(app, draft));
-    reply::json_as_of(
-        seen,
-        &Page::new(items.collect::<Result<Vec<_>, _>>()?, limit, next_cursor),
-    )
+    let page = Page::new(items.collect::<Result<Vec<_>, _>>()?, limit, next_cursor);
+    listing::as_of(call.headers(), seen, page).await
 }

@@ -22,7 +22,7 @@ use crate::auth::known::Known;
 use crate::http::App;
 use crate::http::extract::call::{Call, bad_parameter};
 use crate::http::extract::cursor;
-use crate::http::response::reply;
+use crate::http::response::listing;
 
 /// Most bytes of requests that are read for one page.
 const READ_BYTES: usize = 8 * Room::BYTES;
@@ -59,7 +59,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let next_cursor = page
         .next
         .map(|(submitted, id)| cursor::encode(call, &format!("{submitted}.{id}")));
-    reply::json_as_of(seen, &Page::new(page.items, limit, next_cursor))
+    listing::as_of(call.headers(), seen, Page::new(page.items, limit, next_cursor)).await
 }
 
 impl Listing {

@@ -1,0 +1,140 @@
+//! Adds values from the history to a page of audit events (`values=true`).
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use confman_api::audit::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
+use confman_api::history::is_hidden;
+use confman_api::limits;
+use confman_api::problem::Problem;
+use confman_core::audit::{AuditAction, AuditEvent};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::state::StateView as _;
+use confman_schema::Holding;
+use confman_store::{AuditPosition, Page, SnapshotView};
+use serde_json::value::RawValue;
+
+use crate::auth::access::layers;
+use crate::http::App;
+use crate::http::extract::call::storage_problem;
+use crate::raft::validate::Judge;
+
+/// The actions that publish a version of a key. The versions and digests of other events are of schemas, drafts or
+/// governance, or did not change.
+const PUBLISHING: [AuditAction; 3] = [
+    AuditAction::ConfigPublished,
+    AuditAction::ConfigUnreviewed,
+    AuditAction::ConfigRolledBack,
+];
+
+/// `page` with values, cut short once they reach [`limits::AUDIT_VALUES`]. The caller must be allowed to see the values
+/// of every event on it.
+pub(super) async fn add(
+    app: &App,
+    page: Page<AuditEvent, AuditPosition>,
+) -> Result<Page<AuditEventWithValues, AuditPosition>, Problem> {
+    let validator = app.judge.clone();
+    app.list(move |view| {
+        let lookup = Lookup {
+            view,
+            validator: &validator,
+            schemas: BTreeMap::new(),
+            bytes: 0,
+        };
+        Ok(lookup.page(page))
+    })
+    .await?
+}
+
+struct Lookup<'a, 'r> {
+    view: &'a SnapshotView<'r>,
+    validator: &'a Judge,
+    /// The result of [`masking_schemas`] for each namespace seen so far.
+    schemas: BTreeMap<NamespacePath, Vec<Holding>>,
+    /// Size of the values read so far. Masked ones count too, since they come from the disk.
+    bytes: usize,
+}
+
+impl Lookup<'_, '_> {
+    fn page(
+        mut self,
+        page: Page<AuditEvent, AuditPosition>,
+    ) -> Result<Page<AuditEventWithValues, AuditPosition>, Problem> {
+        let (mut items, mut last) = (Vec::new(), None);
+        for event in page.items {
+            if self.bytes >= limits::AUDIT_VALUES.value {
+                return Ok(Page { items, next: last });
+            }
+            last = Some(AuditPosition {
+                index: event.position.index,
+                seq: event.seq,
+            });
+            items.push(self.event(event)?);
+        }
+        Ok(Page { items, next: page.next })
+    }
+
+    fn event(&mut self, event: AuditEvent) -> Result<AuditEventWithValues, Problem> {
+        let (previous, new) = match (&event.resource.key, &event.change) {
+            (Some(key), Some(change)) if PUBLISHING.contains(&event.action) => {
+                let mut value = |number| self.value(&event.resource.namespace, key, number);
+                // A deletion has a version, but no digest and no value.
+                let previous = change.previous_digest.and(change.previous_version);
+                let new = change.new_digest.and(change.new_version);
+                (previous.map(&mut value).transpose()?, new.map(value).transpose()?)
+            }
+            _ => (None, None),
+        };
+        Ok(AuditEventWithValues {
+            actor_type: ActorType::of(&event.actor.principal),
+            event,
+            previous,
+            new,
+        })
+    }
+
+    fn value(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<AuditValue, Problem> {
+        let version = self.view.version(namespace, key, number);
+        let version = version.map_err(|error| storage_problem(&error))?;
+        let Some((is_secret, value)) = version.and_then(|version| Some((is_hidden(&version), version.value?))) else {
+            return Ok(AuditValue::Omitted(OmissionReason::Expired));
+        };
+        if is_secret || self.is_secret_now(namespace, key)? {
+            self.bytes += value.canonical_bytes().len();
+            return Ok(AuditValue::Omitted(OmissionReason::Secret));
+        }
+        let json = value.to_json_text();
+        self.bytes += json.len();
+        Ok(AuditValue::Shown {
+            value: RawValue::from_string(json).map_err(|error| storage_problem(&error))?,
+            value_type: value.value_type(),
+        })
+    }
+
+    fn is_secret_now(&mut self, namespace: &NamespacePath, key: &ConfigKey) -> Result<bool, Problem> {
+        let schemas = match self.schemas.entry(namespace.clone()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(masking_schemas(self.view, self.validator, namespace)?),
+        };
+        Ok(schemas.iter().any(|set| set.key_rules(key.as_str()).hidden()))
+    }
+}
+
+/// The schemas that can make a key of `namespace` secret: its own, and those of the descendants that inherit from it.
+fn masking_schemas(
+    view: &SnapshotView<'_>,
+    validator: &Judge,
+    namespace: &NamespacePath,
+) -> Result<Vec<Holding>, Problem> {
+    let namespaces = view.namespaces();
+    let descendants = namespaces
+        .range(namespace.clone()..)
+        .take_while(|(path, _)| path.as_str().starts_with(namespace.as_str()))
+        .filter(|(path, found)| path.is_below(namespace) && found.settings.governance.schema.is_some())
+        .map(|(path, _)| path)
+        .filter(|path| layers(namespaces, path).contains(namespace));
+    std::iter::once(namespace)
+        .chain(descendants)
+        .map(|path| validator.schemas(path).map_err(|error| storage_problem(&error)))
+        .collect()
+}
