@@ -64,10 +64,11 @@ e2e: prepare build ## Run only the end-to-end test on real pods
 	@$(STEP) "story on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
 
 .PHONY: lifecycle
-lifecycle: prepare build ## Test an upgrade from the last release, failover, volume loss and restore (real pods; builds that release once)
+lifecycle: prepare build ## Test an upgrade from each release, failover, volume loss and restore (RELEASES=; real pods; builds each release once)
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@released=$$(e2e/scripts/released); $(STEP) "the life of a cluster on real pods" env CONFMAN_RELEASED="$$released" \
-	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture
+	@for version in $${RELEASES:-$$(cut -d ' ' -f 1 e2e/testdata/releases.txt)}; do released=$$(e2e/scripts/released "$$version"); \
+	$(STEP) "lifecycle from $$version on real pods" env CONFMAN_RELEASED="$$released" \
+	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture; done
 
 .PHONY: rollouts
 rollouts: prepare build ## Roll good and bad values out to real pods while the operator is killed and more is published
@@ -138,7 +139,7 @@ spring: build ## Read a node with the real Spring Cloud Config client (CONFIG=a 
 	@e2e/scripts/spring
 
 .PHONY: upgrades
-upgrades: prepare ## Upgrade and roll back under load: from release 0.1.0, and to a stand-in for the next cluster version (builds both)
+upgrades: prepare ## Upgrade and roll back under load: from each release, and to a stand-in for the next cluster version (RELEASES=; builds them)
 	@e2e/scripts/upgrades
 
 .PHONY: fuzz

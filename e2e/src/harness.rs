@@ -10,5 +10,6 @@ pub mod kubernetes;
 pub mod nodes;
 pub mod people;
 pub mod processes;
+pub mod release;
 
 pub use confman_tidy::repository_root;

@@ -13,6 +13,7 @@ mod plugin;
 mod publish;
 mod reading;
 mod readme;
+mod recording;
 mod rollout;
 mod rollout_variants;
 pub mod shell;
@@ -25,6 +26,7 @@ use crate::harness::console::{Console, Look};
 use crate::harness::images::{self, Replacement};
 use crate::harness::kubectl::{Kubectl, is_true};
 use crate::harness::kubernetes::Kubernetes;
+use crate::harness::release::Release;
 use anyhow::Context as _;
 use serde_json::Value;
 
@@ -34,6 +36,7 @@ pub use govern::loosen;
 pub use lifecycle::LIFECYCLE;
 pub use measure::{measure_approval_to_read, median};
 pub use readme::quick_start;
+pub use recording::record_resources;
 pub use rollout_variants::ROLLOUTS;
 
 /// What the story declares, and whoever tries Confman.
@@ -81,8 +84,8 @@ pub struct Stage<'a> {
     pub open: String,
     /// What manifests say instead of the names of the images, and of the person who installs.
     replacements: Vec<Replacement>,
-    /// Directory with the binaries of the last release, while those run instead of this build.
-    released: Option<PathBuf>,
+    /// The release that runs instead of this build, and the directory with its binaries.
+    released: Option<(Release, PathBuf)>,
     /// Where such manifests are written, and stay for as long as this Kubernetes does.
     folder: PathBuf,
     /// Part of the name of each request that is made by hand, so that the story can be played again on the same Kubernetes.
@@ -111,6 +114,16 @@ impl<'a> Stage<'a> {
             folder: kubernetes.folder()?,
             run: format!("{:x}", since_epoch.as_secs()),
         })
+    }
+
+    fn use_release(&mut self, binaries: PathBuf) -> anyhow::Result<()> {
+        self.released = Some((Release::of_binaries(&binaries)?, binaries));
+        Ok(())
+    }
+
+    /// Release 0.1.0 has no Kubernetes logins, `ConfigSet` or rollouts.
+    fn runs_first_release(&self) -> bool {
+        matches!(&self.released, Some((release, _)) if release.cluster_version == 1)
     }
 
     /// Remembers what went live; numbers of versions have no gaps.
@@ -274,7 +287,7 @@ pub fn begin<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Re
     play_steps(console, kubernetes, &STORY[..UNTIL_IT_SERVES])
 }
 
-/// Plays the whole story on the last release: its charts, and its node and operator from `binaries`. [`LIFECYCLE`] goes on from there.
+/// Plays the whole story on a release: its charts, and its node and operator from `binaries`. [`LIFECYCLE`] goes on from there.
 ///
 /// # Errors
 /// As [`play`].
@@ -284,7 +297,7 @@ pub fn play_released<'a>(
     binaries: PathBuf,
 ) -> anyhow::Result<Stage<'a>> {
     let mut stage = Stage::new(console, kubernetes)?;
-    stage.released = Some(binaries);
+    stage.use_release(binaries)?;
     stage.play(STORY)?;
     Ok(stage)
 }

@@ -13,7 +13,8 @@ use crate::harness::repository_root;
 pub const KINDS: &str = "charts/confman-crds";
 /// The chart of operator and admission.
 pub const CONFMAN: &str = "charts/confman";
-/// [`KINDS`] and [`CONFMAN`] of release 0.1.0: `helm package` of commit 75f5803.
+/// Unused; part of the API of release 0.2.0. See [`Release::charts`](super::release::Release::charts).
+#[doc(hidden)]
 pub const RELEASED: [&str; 2] = [
     "e2e/testdata/0.1.0/confman-crds-0.1.0.tgz",
     "e2e/testdata/0.1.0/confman-0.1.0.tgz",

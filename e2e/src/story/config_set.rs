@@ -10,8 +10,8 @@ const MANIFEST: &str = "manifests/samples/values/payments.yaml";
 
 /// ada applies the sample, and bob approves all of its keys at once.
 pub(super) fn publish(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    if stage.released.is_some() {
-        return Ok("skipped: the last release has no ConfigSet".to_owned());
+    if stage.runs_first_release() {
+        return Ok("skipped: release 0.1.0 has no ConfigSet".to_owned());
     }
     let (console, kubectl) = (stage.console, &stage.kubectl);
     // One from an earlier run may have drifted, and applying it unchanged would request nothing.

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::{CLUSTER, NAMESPACE, PATIENCE, READER_KEY, SAMPLES, SYSTEM, Stage};
 use crate::harness::console::Look;
-use crate::harness::helm::{CONFMAN, Helm, KINDS, RELEASED};
+use crate::harness::helm::{CONFMAN, Helm, KINDS};
 use crate::harness::images::{IMAGES, Replacement, pushed, subject, tagged};
 use crate::harness::kubectl::text_at;
 use crate::harness::kubernetes::Origin;
@@ -24,7 +24,7 @@ pub(super) fn load_images(stage: &mut Stage<'_>) -> anyhow::Result<String> {
             stage.replacements.clear();
             for image in IMAGES {
                 let program = match &stage.released {
-                    Some(directory) if image.program != "reader" => directory.join(image.program),
+                    Some((_, directory)) if image.program != "reader" => directory.join(image.program),
                     _ => beside_this_program(image.program)?,
                 };
                 let reference = tagged(image.reference, &program)?;
@@ -61,9 +61,14 @@ pub(super) fn install_operator(stage: &mut Stage<'_>) -> anyhow::Result<String> 
         .briefly(console, &["apply", "-f", "manifests/namespace.yaml"])?;
     let operator = tagged_as(&stage.replacements, "localhost/confman-operator")?;
     let set = format!("image.repository={},image.tag={}", operator.0, operator.1);
-    let ([kinds, confman], set) = match stage.released {
-        Some(_) => (RELEASED, set),
-        None => ([KINDS, CONFMAN], format!("{set},nodeImage={}", node_image(stage)?)),
+    let set = if stage.runs_first_release() {
+        set
+    } else {
+        format!("{set},nodeImage={}", node_image(stage)?)
+    };
+    let [kinds, confman] = &match &stage.released {
+        Some((release, _)) => release.charts(),
+        None => [KINDS, CONFMAN].map(str::to_owned),
     };
     let kinds = ["upgrade", "--install", "confman-crds", kinds, "-n", SYSTEM];
     helm.briefly(console, &kinds)?;
@@ -95,8 +100,7 @@ pub(super) fn declare(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let namespace = ["apply", "-f", "manifests/samples/namespace.yaml"];
     stage.kubectl.briefly(stage.console, &namespace)?;
     make_api_key(stage)?;
-    // Nodes of the last release know no Kubernetes logins.
-    if stage.released.is_some() {
+    if stage.runs_first_release() {
         let key = api_key(stage)?;
         stage.kubectl.variables.push(("CONFMAN_API_KEY", key));
     }

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::day_two::{await_members, uids};
 use super::install::{await_leader, await_ready, install_operator, load_images, node_image};
 use super::reading::{await_value, counted};
+use super::rollout::{self, CANARY, CHECKOUT};
 use super::{CLUSTER, NAMESPACE, PATIENCE, PLACE, SAMPLES, SYSTEM, Stage, Step};
 use crate::harness::console::Look;
 use crate::harness::kubectl::{condition, is_true, text_at};
@@ -127,10 +128,7 @@ fn lose_volume(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 fn upgrade_operator(stage: &mut Stage<'_>) -> anyhow::Result<()> {
     stage.kubectl.variables.retain(|(name, _)| *name != "CONFMAN_API_KEY");
     let old = stage.kubectl.quiet(&["-n", SYSTEM, "get", "pods", "-o", "name"])?;
-    stage
-        .released
-        .take()
-        .context("the story was not played on the last release")?;
+    stage.released.take().context("the story was not played on a release")?;
     load_images(stage)?;
     install_operator(stage)?;
     stage.kubectl.wait_for(
@@ -149,10 +147,32 @@ fn upgrade_operator(stage: &mut Stage<'_>) -> anyhow::Result<()> {
     await_members(stage, 3)
 }
 
+/// The new operator finishes a rollout that the release began, and does not restart the canary again.
+fn upgrade_operator_during_a_rollout(stage: &mut Stage<'_>) -> anyhow::Result<()> {
+    let canary_generation = ["get", "deployment", CANARY, "-o", "jsonpath={.metadata.generation}"];
+    let request = rollout::start(stage)?;
+    // A paused workload holds the rollout for as long as the upgrade takes.
+    stage.admin(&["rollout", "pause", "deployment", CHECKOUT])?;
+    let before = stage.admin(&canary_generation)?;
+    upgrade_operator(stage)?;
+    stage.admin(&["rollout", "resume", "deployment", CHECKOUT])?;
+    stage.await_condition("publishrequest", &request, "Delivered")?;
+    stage.await_condition("configset", CHECKOUT, "Delivered")?;
+    anyhow::ensure!(
+        stage.admin(&canary_generation)? == before,
+        "the canary was restarted again"
+    );
+    Ok(())
+}
+
 fn upgrade(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let before = counted(stage)?;
     let old = uids(stage, 3)?;
-    upgrade_operator(stage)?;
+    if stage.runs_first_release() {
+        upgrade_operator(stage)?;
+    } else {
+        upgrade_operator_during_a_rollout(stage)?;
+    }
     anyhow::ensure!(
         uids(stage, 3)? == old,
         "a node restarted because the operator was upgraded"
@@ -190,7 +210,7 @@ fn back_up(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 
 fn restore(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let (value, version) = stage.published.last().cloned().context("nothing was published")?;
-    let everything = "publishrequests,confignamespaces,confmanclusters";
+    let everything = "configsets,publishrequests,confignamespaces,confmanclusters";
     stage.admin(&["delete", everything, "--all"])?;
     let volumes = [
         "delete",

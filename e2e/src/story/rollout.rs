@@ -7,19 +7,20 @@ use serde_json::Value;
 
 use super::{APPROVER, NAMESPACE, REQUESTER, Stage};
 use crate::harness::console::{Look, seconds};
+use crate::harness::images;
 use crate::harness::kubectl::{condition, is_true, text_at};
 
 /// Name of the `ConfigNamespace`, its `ConfigSet`, the main Deployment and its `ConfigMap`.
 pub(super) const CHECKOUT: &str = "checkout";
 pub(super) const CANARY: &str = "checkout-canary";
-pub(super) const VALUES: &str = "e2e/src/story/checkout-values.yaml";
+const VALUES: &str = "e2e/src/story/checkout-values.yaml";
 const SERVICE: &str = "e2e/src/story/checkout.yaml";
 /// From the approval to the undo.
 const LIMIT: Duration = Duration::from_mins(1);
 
 pub(super) fn crash_the_canary(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    if stage.released.is_some() {
-        return Ok("skipped: the last release has no rollouts".to_owned());
+    if stage.runs_first_release() {
+        return Ok("skipped: release 0.1.0 has no rollouts".to_owned());
     }
     deploy(stage)?;
     let before = main_stage(stage)?;
@@ -36,6 +37,20 @@ pub(super) fn crash_the_canary(stage: &mut Stage<'_>) -> anyhow::Result<String> 
         "undone {} after the approval; the main Deployment and its ConfigMap were not touched",
         seconds(took)
     ))
+}
+
+/// Publishes a good value, and waits until it soaks in the canary. Returns the name of its request.
+pub(super) fn start(stage: &Stage<'_>) -> anyhow::Result<String> {
+    stage.await_condition("confignamespace", CHECKOUT, "Delivered")?;
+    let request = change(stage, CHECKOUT, "WORKERS: 4")?;
+    approve(stage, &request)?;
+    stage.wait_for("configset", CHECKOUT, |set| {
+        Ok(match condition(set, "Delivered") {
+            Some(found) if found["reason"] == "Soaking" => Look::Found(()),
+            other => Look::NotYet(format!("{other:?}")),
+        })
+    })?;
+    Ok(request)
 }
 
 /// Applies the service, and waits until it runs.
@@ -62,7 +77,7 @@ pub(super) fn main_stage(stage: &Stage<'_>) -> anyhow::Result<(Value, Value)> {
 }
 
 /// ada applies the `ConfigSet` `name`; gives the name of its request.
-pub(super) fn ask(stage: &Stage<'_>, name: &str, manifest: &str) -> anyhow::Result<String> {
+fn ask(stage: &Stage<'_>, name: &str, manifest: &str) -> anyhow::Result<String> {
     let apply = ["apply", "-f", manifest];
     stage.kubectl.run(stage.console, Some(REQUESTER), &apply)?;
     stage.wait_for("configset", name, |set| {
@@ -71,6 +86,25 @@ pub(super) fn ask(stage: &Stage<'_>, name: &str, manifest: &str) -> anyhow::Resu
             "PendingReview" if is_current => Look::Found(text_at(set, "/status/request").to_owned()),
             other => Look::NotYet(format!("its request is {other:?}")),
         })
+    })
+}
+
+/// ada asks for `value` in the `ConfigSet` `name`; gives the name of its request.
+pub(super) fn change(stage: &Stage<'_>, name: &str, value: &str) -> anyhow::Result<String> {
+    let replacements = [
+        ("WORKERS: 500".to_owned(), value.to_owned()),
+        ("\n  name: checkout\n".to_owned(), format!("\n  name: {name}\n")),
+    ];
+    ask(stage, name, &images::copy(VALUES, &stage.folder, &replacements)?)
+}
+
+/// Waits until the status of the stage at `place` has `field`.
+pub(super) fn await_stage(stage: &Stage<'_>, place: usize, field: &str) -> anyhow::Result<()> {
+    let pointer = format!("/status/rollouts/0/stages/{place}/{field}");
+    stage.wait_for("confignamespace", CHECKOUT, |object| {
+        Ok(object
+            .pointer(&pointer)
+            .map_or_else(|| Look::NotYet(format!("no {pointer}")), |_| Look::Found(())))
     })
 }
 

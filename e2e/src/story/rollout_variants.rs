@@ -6,12 +6,11 @@ use std::time::Instant;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::rollout::{CANARY, CHECKOUT, VALUES, approve, ask, await_undo, await_undone, deploy, main_stage};
+use super::rollout::{CANARY, CHECKOUT, approve, await_stage, await_undo, await_undone, change, deploy, main_stage};
 use super::{
     CONFIG_SETS, NAMESPACE, OPERATOR_LOGS, PATIENCE, PODS, REQUESTER, ROLLOUT_STATUS, SYSTEM, Stage, Step, plugin,
 };
 use crate::harness::console::{Look, seconds};
-use crate::harness::images;
 use crate::harness::kubectl::{is_true, text_at};
 use crate::harness::processes::ids_of;
 
@@ -161,15 +160,6 @@ fn crash_the_stateful_set(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     ))
 }
 
-/// ada asks for `value` in the `ConfigSet` `name`; gives the name of its request.
-fn change(stage: &Stage<'_>, name: &str, value: &str) -> anyhow::Result<String> {
-    let replacements = [
-        ("WORKERS: 500".to_owned(), value.to_owned()),
-        ("\n  name: checkout\n".to_owned(), format!("\n  name: {name}\n")),
-    ];
-    ask(stage, name, &images::copy(VALUES, &stage.folder, &replacements)?)
-}
-
 /// Ends every replica with SIGKILL, so that the next leader has to wait for the lease.
 fn kill_operator(stage: &Stage<'_>) -> anyhow::Result<()> {
     let ids = ids_of("/confman-operator run", &format!("{}/", stage.kubernetes.name))?;
@@ -182,16 +172,6 @@ fn kill_operator(stage: &Stage<'_>) -> anyhow::Result<()> {
     let pods = "app.kubernetes.io/name=confman-operator";
     let delete = ["-n", SYSTEM, "delete", "pods", "-l", pods, "--wait=false"];
     stage.kubectl.quiet(&delete).map(drop)
-}
-
-/// Waits until the status of the stage at `place` has `field`.
-fn await_stage(stage: &Stage<'_>, place: usize, field: &str) -> anyhow::Result<()> {
-    let pointer = format!("/status/rollouts/0/stages/{place}/{field}");
-    stage.wait_for("confignamespace", CHECKOUT, |object| {
-        Ok(object
-            .pointer(&pointer)
-            .map_or_else(|| Look::NotYet(format!("no {pointer}")), |_| Look::Found(())))
-    })
 }
 
 fn await_first_crash(stage: &Stage<'_>) -> anyhow::Result<()> {

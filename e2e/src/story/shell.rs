@@ -37,10 +37,7 @@ pub(super) fn lay(kubernetes: &Kubernetes) -> anyhow::Result<Kubectl> {
     let folder = kubernetes.folder()?;
     let programs = folder.join("bin");
     std::fs::create_dir_all(&programs).with_context(|| format!("make {}", programs.display()))?;
-    let plugin = beside_this_program(PLUGIN[0])?;
-    for name in PLUGIN {
-        link(&plugin, &programs.join(name))?;
-    }
+    link_plugin(kubernetes, &beside_this_program(PLUGIN[0])?)?;
     let mut kubectl = kubernetes.kubectl.inside(NAMESPACE, &folder)?;
     if kubectl.program.is_absolute() {
         link(&kubectl.program, &programs.join("kubectl"))?;
@@ -61,6 +58,12 @@ pub(super) fn lay(kubernetes: &Kubernetes) -> anyhow::Result<Kubectl> {
     let file = file(kubernetes)?;
     std::fs::write(&file, text).with_context(|| format!("write {}", file.display()))?;
     Ok(kubectl)
+}
+
+/// Makes `plugin` the binary that `kubectl confman` runs.
+pub(super) fn link_plugin(kubernetes: &Kubernetes, plugin: &Path) -> anyhow::Result<()> {
+    let programs = kubernetes.folder()?.join("bin");
+    PLUGIN.iter().try_for_each(|name| link(plugin, &programs.join(name)))
 }
 
 fn link(to: &Path, at: &Path) -> anyhow::Result<()> {

@@ -2,12 +2,15 @@
 
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
-use confman_e2e::harness::helm::{CONFMAN, Helm, KINDS, RELEASED};
+use confman_e2e::harness::helm::{CONFMAN, Helm, KINDS};
 use confman_e2e::harness::kubectl::{Kubectl, text_at};
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::release::Release;
 use confman_e2e::harness::repository_root;
 use confman_e2e::story::{INSTALL, SYSTEM};
 use serde_json::{Value, json};
+
+use crate::released::expect_resources_to_be_stored_unchanged;
 
 /// Where operator and admission live: no part of a chart, so that no uninstall takes it away with the stamp keys in it.
 const NAMESPACE: &str = "manifests/namespace.yaml";
@@ -195,15 +198,23 @@ fn the_default_node_image_has_the_registry_and_tag_of_the_operator() -> anyhow::
 #[test]
 fn clusters_and_stamp_keys_outlive_upgrade_uninstall_and_reinstall() -> anyhow::Result<()> {
     let console = Console::default();
-    let name = format!("charts-test-{}", std::process::id());
-    Kubernetes::known(Origin::Local, &name)?.end_with_this_process()?;
-    let kubernetes = Kubernetes::up_without_pods(&console, &name)?;
-    let lived = live(&console, &kubernetes);
-    lived.and(kubernetes.down(&console))
+    let releases = Release::all()?;
+    for release in &releases {
+        let name = format!("charts-test-{}-{}", std::process::id(), release.cluster_version);
+        Kubernetes::known(Origin::Local, &name)?.end_with_this_process()?;
+        let kubernetes = Kubernetes::up_without_pods(&console, &name)?;
+        let mut result = upgrade(&console, &kubernetes.kubectl, *release);
+        // What follows the upgrade is the same for every release.
+        if releases.last() == Some(release) {
+            result = result.and_then(|()| reconfigure_and_reinstall(&console, &kubernetes.kubectl));
+        }
+        let result = result.with_context(|| format!("from release {}", release.version));
+        result.and(kubernetes.down(&console))?;
+    }
+    Ok(())
 }
 
-fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
-    let kubectl = &kubernetes.kubectl;
+fn upgrade(console: &Console, kubectl: &Kubectl, release: Release) -> anyhow::Result<()> {
     let helm = Helm::of(kubectl);
     for manifest in [
         NAMESPACE,
@@ -212,11 +223,15 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     ] {
         kubectl.run(console, None, &["apply", "-f", manifest])?;
     }
-    let [released_kinds, released_confman] = RELEASED;
+    let [released_kinds, released_confman] = &release.charts();
 
     install(console, &helm, "confman-crds", released_kinds, &["--wait"])?;
     // No operator and no admission run here: this is what they would leave.
     kubectl.run(console, None, &["apply", "-f", "manifests/samples/nodes.yaml"])?;
+    let released_definitions = uids(kubectl, &KEPT[..2])?;
+    install(console, &helm, "confman-crds", KINDS, &["--wait"])?;
+    expect_resources_to_be_stored_unchanged(kubectl, release)?;
+
     install(console, &helm, "confman", released_confman, &[])?;
     let key = [
         "-n",
@@ -229,11 +244,19 @@ fn live(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     ];
     kubectl.run(console, None, &key)?;
     trust_admission(console, kubectl)?;
-    let released = uids(kubectl, &KEPT[..3])?;
-
-    install(console, &helm, "confman-crds", KINDS, &[])?;
+    let released = [released_definitions, uids(kubectl, &KEPT[2..3])?].concat();
     // With this flag Helm does not read the defaults of new values.
     install(console, &helm, "confman", CONFMAN, &["--reuse-values"])?;
+    anyhow::ensure!(
+        uids(kubectl, &KEPT[..3])? == released,
+        "an upgrade replaced what is to be kept"
+    );
+    Ok(())
+}
+
+fn reconfigure_and_reinstall(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
+    let helm = Helm::of(kubectl);
+    let released = uids(kubectl, &KEPT[..3])?;
     let set = |value| install(console, &helm, "confman", CONFMAN, &["--reuse-values", "--set", value]);
     let create = "cluster.create=true,cluster.admins={ada,bob}";
     set(create)?;

@@ -6,6 +6,7 @@ mod examples;
 mod gitops;
 mod kube;
 mod lifecycle;
+mod released;
 mod rollouts;
 mod service_accounts;
 mod story;

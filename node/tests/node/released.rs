@@ -1,30 +1,61 @@
-//! This build opens the volumes, the backup and the audit export that release 0.1.0 wrote, and answers as that release did.
+//! This build opens the volumes, the backup and the audit export that each release wrote, and answers as that release did.
 
 mod record;
+mod version_two;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use confman_node::cli::dev::People;
+use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::cluster::{Cluster, Settings};
 use crate::http::{Answer, Call};
+use crate::membership::status;
 use crate::metrics::scrape;
 use crate::process::PROGRAM;
 use crate::recovery::{assert_chain, call, confman_node, folder_url, new_cluster, start, text};
+use crate::wait::eventually;
 
-/// Written by [`record`]; see the README beside it.
-const ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata/0.1.0/data.tar.gz");
+const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata");
 const CLUSTER_ID: &str = "00000000-0000-4000-8000-000000075f58";
 
-/// The node of release 0.1.0, as `e2e/scripts/released` builds it.
-pub(crate) fn released_node() -> PathBuf {
+/// A line of `e2e/testdata/releases.txt`.
+#[derive(Clone, Copy)]
+pub(crate) struct Release {
+    pub(crate) version: &'static str,
+    pub(crate) cluster_version: u16,
+}
+
+impl Release {
+    /// Oldest first.
+    fn all() -> impl Iterator<Item = Self> {
+        include_str!("../../../e2e/testdata/releases.txt").lines().map(|line| {
+            let words: Vec<_> = line.split(' ').collect();
+            Self {
+                version: words[0],
+                cluster_version: words[2].parse().expect("a cluster version"),
+            }
+        })
+    }
+
+    /// Written by [`record`].
+    fn archive(self) -> String {
+        format!("{TESTDATA}/{}/data.tar.gz", self.version)
+    }
+}
+
+/// The node in `CONFMAN_RELEASED`, as `e2e/scripts/released` builds it, and its release.
+pub(crate) fn released_node() -> (PathBuf, Release) {
     let directory = std::env::var_os("CONFMAN_RELEASED").expect("CONFMAN_RELEASED is set");
-    Path::new(&directory).join("confman-node")
+    let node = Path::new(&directory).join("confman-node");
+    let printed = text(&Command::new(&node).arg("--version").output().expect("the node runs"));
+    let release = Release::all().find(|release| printed.split_whitespace().last() == Some(release.version));
+    (node, release.expect("releases.txt lists it"))
 }
 
 fn run(command: &mut Command) {
@@ -52,17 +83,32 @@ async fn post_as(cluster: &Cluster, token: &str, path: &str, body: &Value) -> Va
     answer.json()
 }
 
-struct Recording(TempDir);
+struct Recording {
+    release: Release,
+    directory: TempDir,
+}
 
 impl Recording {
-    fn unpack() -> Self {
+    fn all() -> impl Iterator<Item = Self> {
+        Release::all().map(Self::unpack)
+    }
+
+    fn unpack(release: Release) -> Self {
+        // Shown if the test fails.
+        eprintln!("recording of release {}", release.version);
         let directory = tempfile::tempdir().expect("a temporary directory");
-        run(Command::new("tar").args(["-xzf", ARCHIVE, "-C"]).arg(directory.path()));
-        Self(directory)
+        run(Command::new("tar")
+            .args(["-xzf", &release.archive(), "-C"])
+            .arg(directory.path()));
+        Self { release, directory }
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
+        self.directory.path().join(name)
+    }
+
+    fn people(&self) -> People {
+        People::of(self.directory.path()).expect("the key was recorded")
     }
 
     fn read(&self, name: &str) -> String {
@@ -74,8 +120,8 @@ impl Recording {
         serde_json::from_str(&self.read("responses.json")).expect("JSON")
     }
 
-    async fn open(&self, volume: &str) -> Cluster {
-        let mut cluster = Cluster::prepare_with_id(Settings::nodes(1), CLUSTER_ID);
+    async fn open(&self, volume: &str, settings: Settings) -> Cluster {
+        let mut cluster = Cluster::prepare_with_id(settings, CLUSTER_ID);
         std::fs::rename(self.path(volume), cluster.data_folder(0)).expect("the volume was recorded");
         start(&mut cluster).await;
         cluster
@@ -115,28 +161,40 @@ fn assert_contains(found: &Value, recorded: &Value, at: &str) {
     }
 }
 
-/// Checks a volume, then finishes the request that the release left open.
-async fn assert_volume_opens(volume: &str) {
-    let recording = Recording::unpack();
-    let cluster = recording.open(volume).await;
-    recording.assert_responses(&cluster, |_| true).await;
-    let webhooks = call(&cluster, Method::GET, "/namespaces/open:webhooks", None).await;
+/// Checks every recorded response, then finishes what the release left open.
+async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
+    recording.assert_responses(cluster, |_| true).await;
+    let webhooks = call(cluster, Method::GET, "/namespaces/open:webhooks", None).await;
     let target = &webhooks.json()["status"][0];
     let deliveries = ["pending", "dead"].map(|state| target[state].as_u64().expect("a count"));
     assert_eq!(deliveries.iter().sum::<u64>(), 1, "{target}");
 
     let path = format!("/publish-requests/{}", recording.read("open-request"));
     let digest = &recording.responses()[&path]["digest"];
-    let bob = People::of(recording.0.path()).expect("the key").token("bob");
-    let approved = post_as(&cluster, &bob, &format!("{path}/approve"), &json!({"digest": digest})).await;
+    let bob = recording.people().token("bob");
+    let approved = post_as(cluster, &bob, &format!("{path}/approve"), &json!({"digest": digest})).await;
     assert_eq!(approved["state"], "Published");
-    let secret = call(&cluster, Method::GET, "/config/vault/password", None).await.json();
+    let secret = call(cluster, Method::GET, "/config/vault/password", None).await.json();
     assert_eq!((&secret["value"], &secret["version"]), (&json!("second"), &json!(2)));
-    assert_chain(&cluster).await;
+    if recording.release.cluster_version >= 2 {
+        version_two::finish(recording, cluster).await;
+    }
+    assert_chain(cluster).await;
 
-    let metrics = scrape(&cluster, 0).await.expect("metrics").text;
+    let metrics = scrape(cluster, 0).await.expect("metrics").text;
     for declaration in recording.read("metrics.txt").lines() {
         assert!(metrics.lines().any(|line| line == declaration), "{declaration}");
+    }
+}
+
+async fn assert_volume_opens(volume: &str) {
+    for recording in Recording::all() {
+        let cluster = recording.open(volume, Settings::nodes(1)).await;
+        assert_unchanged_and_usable(&recording, &cluster).await;
+        assert_eq!(
+            status(&cluster, 0).await.cluster_version,
+            recording.release.cluster_version
+        );
     }
 }
 
@@ -151,11 +209,29 @@ async fn the_log_of_a_released_volume_replays_to_the_same_state() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn released_data_reads_the_same_at_the_newest_cluster_version() {
+    for recording in Recording::all() {
+        let settings = Settings::nodes(1).with_variable("CONFMAN_ROLLBACK_WINDOW_SECONDS", "0");
+        let mut cluster = recording.open("killed", settings).await;
+        eventually("the cluster version is raised", async || {
+            let version = status(&cluster, 0).await.cluster_version;
+            (version == SUPPORTED_CLUSTER_VERSION).then_some(()).ok_or(version)
+        })
+        .await;
+        recording.assert_responses(&cluster, |_| true).await;
+        // Replays the entries of the release and the one that raised the version.
+        cluster.kill(0);
+        start(&mut cluster).await;
+        assert_unchanged_and_usable(&recording, &cluster).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn at_cluster_version_one_only_schemas_that_the_release_compiles_are_stored() {
-    let recording = Recording::unpack();
-    let cluster = recording.open("stopped").await;
+    let recording = Recording::all().next().expect("release 0.1.0");
+    let cluster = recording.open("stopped", Settings::nodes(1)).await;
     call(&cluster, Method::GET, "/config?consistency=linearizable", None).await;
-    let bob = People::of(recording.0.path()).expect("the key").token("bob");
+    let bob = recording.people().token("bob");
     let bob = cluster.api(0).with_token(&bob);
     let draft_7 = json!({"$schema": "http://json-schema.org/draft-07/schema#"});
     let inline = json!({"schema": {"inline": draft_7.to_string()}});
@@ -176,21 +252,23 @@ async fn at_cluster_version_one_only_schemas_that_the_release_compiles_are_store
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_backup_is_restored() {
-    let recording = Recording::unpack();
-    let mut cluster = new_cluster();
-    let place = folder_url(&recording.path("backups"));
-    let restored = confman_node(&cluster, &["restore", "--backup-url", &place], &[]);
-    assert!(restored.status.success(), "{}", text(&restored));
-    start(&mut cluster).await;
-    // A restore withdraws open requests, and audits that.
-    let is_kept = |path: &str| !path.starts_with("/publish-requests") && !path.starts_with("/audit");
-    recording.assert_responses(&cluster, is_kept).await;
+    for recording in Recording::all() {
+        let mut cluster = new_cluster();
+        let place = folder_url(&recording.path("backups"));
+        let restored = confman_node(&cluster, &["restore", "--backup-url", &place], &[]);
+        assert!(restored.status.success(), "{}", text(&restored));
+        start(&mut cluster).await;
+        // A restore withdraws open requests, and audits that.
+        let is_kept = |path: &str| !path.starts_with("/publish-requests") && !path.starts_with("/audit");
+        recording.assert_responses(&cluster, is_kept).await;
+    }
 }
 
 #[test]
 fn a_released_audit_export_verifies() {
-    let recording = Recording::unpack();
-    run(Command::new(PROGRAM)
-        .args(["audit", "verify"])
-        .arg(recording.path("audit.jsonl")));
+    for recording in Recording::all() {
+        run(Command::new(PROGRAM)
+            .args(["audit", "verify"])
+            .arg(recording.path("audit.jsonl")));
+    }
 }

@@ -1,12 +1,14 @@
-//! Rolling upgrades and rollbacks under load: from release 0.1.0 to this build, and from this build to a stand-in for the next
+//! Rolling upgrades and rollbacks under load: from a release to this build, and from this build to a stand-in for the next
 //! cluster version, which writes values by a command that this one does not know.
 
 use std::path::{Path, PathBuf};
 
 use confman_core::principal::Principal;
-use serde_json::json;
+use confman_store::codec::SUPPORTED_CLUSTER_VERSION as SUPPORTED;
+use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
+use crate::http::Api;
 use crate::identity::Tokens;
 use crate::membership::{Writer, assert_reads, post, status};
 use crate::metrics::metric;
@@ -75,7 +77,7 @@ async fn expect_replicas_to_agree(cluster: &Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binary, which `make upgrades` builds"]
 async fn the_release_is_upgraded_and_rolled_back_under_load_without_a_divergence_alarm() {
-    let released = released_node();
+    let (released, release) = released_node();
     let settings = Settings::nodes(3).direct_writes().early_snapshots();
     let mut cluster = Cluster::prepare(settings);
     cluster.run_from_now_on(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
@@ -84,7 +86,7 @@ async fn the_release_is_upgraded_and_rolled_back_under_load_without_a_divergence
     let writer = Writer::start(&cluster);
 
     let this = (Path::new(PROGRAM), env!("CARGO_PKG_VERSION"));
-    for (program, version) in [this, (released.as_path(), "0.1.0")] {
+    for (program, version) in [this, (released.as_path(), release.version)] {
         cluster.run_from_now_on(program, WINDOW, "3600");
         for node in 0..3 {
             assert!(cluster.process(node).stop("-TERM").await.success(), "node {node} stops");
@@ -105,12 +107,34 @@ async fn the_release_is_upgraded_and_rolled_back_under_load_without_a_divergence
     }
 }
 
+async fn decide(by: &Api, request: &Value, action: &str) {
+    let path = format!("/publish-requests/{}/{action}", request["id"].as_str().expect("an ID"));
+    by.post(&path, json!({"digest": request["digest"]}))
+        .await
+        .assert_status(200);
+}
+
+/// Release 0.1.0 could not apply a change set, an undo or a schedule, so none is accepted while a rollback is possible.
+async fn expect_version_two_to_be_refused(requester: &Api, change_set: &Value) {
+    let with = |field: &str, value: &str| json!({"namespace": "/db", "key": "host", "value": "db-1", field: value});
+    for request in [
+        change_set,
+        &with("undoWindow", "1h"),
+        &with("publishAt", "2100-01-01T00:00:00Z"),
+    ] {
+        let refused = requester.post("/publish-requests", request).await;
+        refused.assert_status(409);
+        assert!(refused.text.contains("cluster version"), "{}", refused.text);
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binary, which `make upgrades` builds"]
 async fn the_release_is_upgraded_under_load_and_takes_change_sets_once_its_version_is_raised() {
+    let (released, release) = released_node();
     let tokens = Tokens::new();
     let mut cluster = Cluster::prepare(Settings::nodes(3).direct_writes().early_snapshots());
-    cluster.run_from_now_on(&released_node(), "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
+    cluster.run_from_now_on(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
     (0..3).for_each(|node| cluster.start_node(node));
     let admins = ["user:corp/ada", "user:corp/bob", "key:reader"];
     let admins = admins.map(|subject| Principal::parse(subject).expect("a subject"));
@@ -127,28 +151,28 @@ async fn the_release_is_upgraded_under_load_and_takes_change_sets_once_its_versi
     let set =
         json!({"namespace": "/db", "changes": [{"key": "host", "value": "db-1"}, {"key": "port", "value": 5432}]});
 
-    // The release could not apply a change set, so none is accepted while a rollback is possible.
     roll(&mut cluster, Path::new(PROGRAM), "3600").await;
-    expect_versions(&cluster, 1, 2).await;
-    let refused = ada.post("/publish-requests", &set).await;
-    refused.assert_status(409);
-    assert!(refused.text.contains("cluster version"), "{}", refused.text);
-    // Nor could it undo or schedule.
-    for (field, value) in [("undoWindow", "1h"), ("publishAt", "2100-01-01T00:00:00Z")] {
-        let request = json!({"namespace": "/db", "key": "host", "value": "db-1", field: value});
-        let refused = ada.post("/publish-requests", &request).await;
-        refused.assert_status(409);
-        assert!(refused.text.contains("cluster version"), "{}", refused.text);
+    expect_versions(&cluster, release.cluster_version, SUPPORTED).await;
+    if release.cluster_version == 1 {
+        expect_version_two_to_be_refused(&ada, &set).await;
+    } else {
+        // After a rollback, the release undoes a change set that this build published.
+        let mut undoable = set.clone();
+        undoable["undoWindow"] = json!("1h");
+        let opened = ada.post("/publish-requests", &undoable).await.json();
+        decide(&bob, &opened, "approve").await;
+        roll(&mut cluster, &released, "3600").await;
+        decide(&ada, &opened, "undo").await;
+        ada.get("/config/db/host?consistency=linearizable")
+            .await
+            .assert_status(404);
     }
 
     roll(&mut cluster, Path::new(PROGRAM), "0").await;
-    expect_versions(&cluster, 2, 2).await;
+    expect_versions(&cluster, SUPPORTED, SUPPORTED).await;
     let opened = ada.post("/publish-requests", &set).await;
     opened.assert_status(201);
-    let opened = opened.json();
-    let approve = format!("/publish-requests/{}/approve", opened["id"].as_str().expect("an ID"));
-    let approved = bob.post(&approve, json!({"digest": opened["digest"]})).await;
-    approved.assert_status(200);
+    decide(&bob, &opened.json(), "approve").await;
     expect_replicas_to_agree(&cluster).await;
 
     let written = writer.stop().await;
@@ -174,9 +198,9 @@ async fn a_cluster_is_upgraded_under_load_and_goes_back_until_its_version_is_rai
     let writer = Writer::start(&cluster);
 
     roll(&mut cluster, &next, "3600").await;
-    expect_versions(&cluster, 2, 3).await;
+    expect_versions(&cluster, SUPPORTED, SUPPORTED + 1).await;
     roll(&mut cluster, this, "3600").await;
-    expect_versions(&cluster, 2, 2).await;
+    expect_versions(&cluster, SUPPORTED, SUPPORTED).await;
     roll(&mut cluster, &next, "0").await;
     eventually("what is new is used everywhere", async || {
         for node in 0..3 {
@@ -185,7 +209,7 @@ async fn a_cluster_is_upgraded_under_load_and_goes_back_until_its_version_is_rai
         Ok::<_, String>(())
     })
     .await;
-    expect_versions(&cluster, 3, 3).await;
+    expect_versions(&cluster, SUPPORTED + 1, SUPPORTED + 1).await;
 
     assert!(cluster.process(2).stop("-TERM").await.success());
     cluster.run_from_now_on(this, WINDOW, "0");
@@ -202,7 +226,7 @@ async fn a_cluster_is_upgraded_under_load_and_goes_back_until_its_version_is_rai
     let body = json!({"add": cluster.peer_address(2)});
     eventually("an old program is refused as a new member too", async || {
         let answer = post(&cluster, 0, "/admin/membership", &body).await;
-        let is_refused = answer.status == 409 && answer.text.contains("supports cluster version 2");
+        let is_refused = answer.status == 409 && answer.text.contains(&format!("supports cluster version {SUPPORTED}"));
         is_refused.then_some(()).ok_or(answer.text)
     })
     .await;

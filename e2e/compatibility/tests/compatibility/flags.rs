@@ -5,8 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::Context as _;
-
-use crate::RECORDED;
+use confman_e2e::harness::release::{Release, released_binaries};
 
 const BINARIES: [&str; 3] = ["confman-node", "confman-operator", "kubectl-confman"];
 
@@ -57,22 +56,25 @@ fn attributes(line: &str) -> impl Iterator<Item = String> {
 fn every_released_flag_is_still_offered() -> anyhow::Result<()> {
     let test = std::env::current_exe()?;
     let offered = facts(test.ancestors().nth(2).context("tests are in target/debug/deps")?)?;
-    let released = std::fs::read_to_string(format!("{RECORDED}/flags.txt"))?;
-    assert!(released.contains("confman-node run --data-dir env: CONFMAN_DATA_DIR=\n"));
-    let missing: Vec<_> = released.lines().filter(|fact| !offered.contains(*fact)).collect();
-    assert_eq!(missing, [""; 0]);
+    for release in Release::all()? {
+        let released = std::fs::read_to_string(release.file("flags.txt"))?;
+        // The default node image is that of the binary's own version.
+        let image = |version| format!("confman-node:{version}");
+        let released = released.replace(&image(release.version), &image(env!("CARGO_PKG_VERSION")));
+        assert!(released.contains("confman-node run --data-dir env: CONFMAN_DATA_DIR=\n"));
+        let missing: Vec<_> = released.lines().filter(|fact| !offered.contains(*fact)).collect();
+        assert_eq!(missing, [""; 0], "release {}", release.version);
+    }
     Ok(())
 }
 
 #[test]
 #[ignore = "replaces the recording; needs the released binaries"]
 fn record_the_released_flags() -> anyhow::Result<()> {
-    let directory = std::env::var_os("CONFMAN_RELEASED").context("CONFMAN_RELEASED is not set")?;
+    let directory = released_binaries()?;
     // A random default differs between two runs, and is no promise.
-    let (first, second) = (facts(Path::new(&directory))?, facts(Path::new(&directory))?);
+    let (first, second) = (facts(&directory)?, facts(&directory)?);
     let facts = Vec::from_iter(&first & &second);
-    Ok(std::fs::write(
-        format!("{RECORDED}/flags.txt"),
-        facts.join("\n") + "\n",
-    )?)
+    let path = Release::of_binaries(&directory)?.file("flags.txt");
+    Ok(std::fs::write(path, facts.join("\n") + "\n")?)
 }

@@ -1,8 +1,8 @@
-//! This build still offers the interface of release 0.1.0, as recorded in `e2e/testdata/0.1.0`.
+//! This build still offers the interface of every release, as recorded in `e2e/testdata`.
 
 mod flags;
+mod resources;
 mod rust_paths;
 mod schemas;
 
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
-const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/0.1.0");

@@ -1,4 +1,4 @@
-//! Every public Rust path of release 0.1.0, generated from its source. This module only has to compile.
+//! Every public Rust path of every release, as `e2e/scripts/rust-paths` prints them. This module only has to compile.
 #![expect(unused_imports, reason = "an import that resolves is the check")]
 
 /// Imports each name of each module.
@@ -11,6 +11,7 @@ macro_rules! resolve {
     };
 }
 
+// Release 0.1.0.
 resolve! {
     confman_api [access causes digest ids loosening namespace principal stamp value]
     confman_api::api_keys [ApiKeyView IssueKeyBody KeyIssuedView]
@@ -395,4 +396,395 @@ resolve! {
     confman_store::types [Answer AppendRequest AppendResponse AppendResult CommittedLeaderId EncodedProposal Entry
         LeaderId LogId Member Membership NodeId Payload Snapshot SnapshotMeta StoredMembership TransferRequest Verdict
         Vote VoteRequest VoteResponse log_position]
+}
+
+// Added by release 0.2.0.
+resolve! {
+    confman_api [api_keys audit base64_bytes canonical_json change_set client cluster config cursor diff draft effective
+        history internal key_form limits listen listing login namespaces openapi parse problem projection
+        publish_request reading routes schema schema_text spring target text validation warning watch webhook whoami
+        yaml]
+    confman_api::access [Action Role allows]
+    confman_api::base64_bytes [deserialize serialize]
+    confman_api::canonical_json [canonical_json]
+    confman_api::causes [with_causes]
+    confman_api::change_set [ChangeSetBody KeyChangeBody KeyChangeView]
+    confman_api::client [Login LoginKey LoginProvider RelayBody Session]
+    confman_api::cursor [read write]
+    confman_api::digest [Content Digest DigestError GovernanceContent canonical_json canonical_json_text content_digest
+        governance_digest governance_digest_with spec_digest value_digest]
+    confman_api::ids [ClusterId ConfigKey IdError LogPosition NamespacePath Period RequestId Timestamp]
+    confman_api::internal [FailedRollout Preset RetireStampKey aws_session_user]
+    confman_api::key_form [RANDOM_BYTES is_well_formed]
+    confman_api::listen [bind]
+    confman_api::login [LoginStatement LoginToken LoginTokenError PROBLEM_FIELD Proof RequestHead permits public_key]
+    confman_api::loosening [Loosening]
+    confman_api::namespace [Channel Channels Claim ConfigNamespace Freeze Governance HistoryRetention NamespaceSettings
+        PublishMode RoleAssignments RollbackMode SOAK_LABEL SchemaBinding SchemaReference WarningMode Workflow each
+        effective_channels effective_retention effective_workflow governance_digest governance_digest_with inherited may
+        schema_lineage strongest_role]
+    confman_api::namespaces [EffectiveSettingsView FreezeSettingView FreezeView settings]
+    confman_api::namespaces::settings [FreezeSchema]
+    confman_api::parse [ParseMessageView ParseOptionView ParsedView]
+    confman_api::principal [Actor KUBERNETES_REALM Principal PrincipalKind SubjectError]
+    confman_api::projection [CompareValues Compared FailedRollout OmittedKey Publication formats_label]
+    confman_api::publish_request [Content GovernanceChange ImpactView KeyChange RefusalView RefusalsView Terms
+        UndoneView WaitingView WarningSchema change_set_digest content_digest spec_digest]
+    confman_api::schema_text [StoredTexts canonical_text is_exact_json referenced references]
+    confman_api::spring [SpringEnvironment SpringPropertySource SpringTarget]
+    confman_api::stamp [GovernanceStatement KeyRetirementStatement RequesterStatement ReviewStatement Signed StampError
+        StampKeyStatement StampedUser Statement base64_bytes stamp_digest]
+    confman_api::stamp::base64_bytes [deserialize serialize]
+    confman_api::target [DIFF KeyTarget META behind key key_path namespace request_id suffixed_key suffixed_path]
+    confman_api::text [is_invisible]
+    confman_api::validation [parse_node_id validate]
+    confman_api::value [ConfigValue Protection ValueError ValueType canonical_json_text value_digest]
+    confman_api::warning [Warning]
+    confman_api::watch [CHANGE_SET_END ChangeSetEndView]
+    confman_api::yaml [with_block_scalars]
+    confman_audit_verifier [Anchor Objection Report verify]
+    confman_console [Login PREFIX Provider SampleUser accepts_gzip loopback_host redirect respond]
+    confman_core [access api_key apply audit base64_bytes canonical_json causes cluster delegation diff digest effective
+        entry hold idempotency identity ids json login loosening memory namespace outcome planted principal proposal
+        publish_request reviewers schema schema_text stamp state text value verdict warning webhook]
+    confman_core::apply [Applied decision_refusal dry_run]
+    confman_core::base64_bytes [deserialize serialize]
+    confman_core::canonical_json [canonical_json]
+    confman_core::hold [Hold freeze_at]
+    confman_core::identity [ConsoleClient NotAPerson Preset aws_session_user]
+    confman_core::ids [Period]
+    confman_core::login [LoginStatement LoginToken LoginTokenError PROBLEM_FIELD Proof RequestHead permits public_key]
+    confman_core::namespace [Freeze SOAK_LABEL WarningMode governance_digest governance_digest_with]
+    confman_core::proposal [FailedRollout PublishHeld RetireStampKey UndoRollout]
+    confman_core::publish_request [Content GovernanceContent KeyChange KeyChangeRef KeyState RequestedChange Terms
+        Undone change_set_digest content_digest spec_digest]
+    confman_core::schema [MAX_REFERENCED_SCHEMAS MAX_SCHEMA_BYTES_V2 max_schema_bytes]
+    confman_core::schema_text [StoredTexts canonical_text is_exact_json referenced references]
+    confman_core::stamp [KeyRetirementStatement]
+    confman_core::stamp::base64_bytes [deserialize serialize]
+    confman_core::text [is_invisible]
+    confman_core::value [canonical_json_text value_digest]
+    confman_core::warning [Warning]
+    confman_crds [CONFIG_SET_LABEL ConfigSet ConfigSetEdit ConfigSetRef ConfigSetSpec ConfigSetStatus ConfmanLogin
+        ConfmanLoginSpec ConfmanLoginStatus ConsoleClient DELIVERED Delivery DeliveryState DotenvDialect EgressProxy
+        Freeze IdentityPreset KeyChange KeyDiscovery LoginUser NetworkSettings RESUBMIT ROLLOUT_OPT_IN ROLLOUT_RESTART
+        Rollout RolloutStage RolloutStatus StageStatus Undone Warning WarningMode WorkloadKind WorkloadRef
+        WorkloadStatus manifest validate]
+    confman_e2e [audit certificates chaos console harness helm images kubectl kubernetes large_state load nodes
+        processes story tidy]
+    confman_e2e::chaos [call clients cluster companion enclosure fault gaps history mistakes monitor nemesis network
+        oracle publishers random record replicas run tracer volume watchers]
+    confman_e2e::harness [certificates console helm http images kubectl kubernetes nodes people processes
+        repository_root]
+    confman_e2e::harness::certificates [Authority Leaf]
+    confman_e2e::harness::console [Console Look seconds]
+    confman_e2e::harness::helm [CONFMAN Helm KINDS RELEASED]
+    confman_e2e::harness::http [Connection connect get]
+    confman_e2e::harness::images [IMAGES Image Replacement copy pushed subject tagged]
+    confman_e2e::harness::kubectl [Identity Kubectl condition is_true text_at]
+    confman_e2e::harness::kubernetes [INSTALL Kubernetes NAMESPACE Origin SYSTEM]
+    confman_e2e::harness::nodes [LocalNodes Options]
+    confman_e2e::harness::people [AUTHOR People REVIEWER]
+    confman_e2e::harness::processes [Process Resident beside_this_program free_ports ids_of memory_of
+        own_processor_time]
+    confman_e2e::helm [RELEASED]
+    confman_e2e::kubernetes [INSTALL NAMESPACE SYSTEM]
+    confman_e2e::load [bare change_sets compare drive etcd ground growth http http2 large_state memory pages people plot
+        pods publish report scratch_folder views watches]
+    confman_e2e::load::change_sets [Measured measure]
+    confman_e2e::load::compare [WRITES]
+    confman_e2e::load::large_state [Found measure]
+    confman_e2e::load::memory [measure]
+    confman_e2e::load::pods [follow start]
+    confman_e2e::load::views [measure]
+    confman_e2e::processes [ids_of]
+    confman_e2e::story [ROLLOUTS play_released shell]
+    confman_e2e::tidy [arrows imports links names proofs reach scripts words]
+    confman_e2e::tidy::imports [cycles includes]
+    confman_formats [DecodeError Decoded Entry Fix Flattening Format Imported JsonError Message Severity Source
+        SyntaxError check_syntax decode export find_credential guess_charset import json_value limits options spring
+        write]
+    confman_formats::export [ExportError Values to_config_map to_consul to_document to_ini to_json to_toml]
+    confman_formats::limits [ALIAS_BYTES DEPTH DOCUMENTS FILE_BYTES KEYS MESSAGES TOML_TABLES TOML_TOKENS VALUES]
+    confman_formats::options [Arrays Booleans Credentials Duplicates Numbers Options Quotes separator]
+    confman_formats::spring [Key Layer SpringError property_sources]
+    confman_formats::write [Entry Layout RenderError Rendered dotenv files flat properties]
+    confman_formats::write::dotenv [Dialect name_of render]
+    confman_formats::write::files [render]
+    confman_formats::write::properties [render]
+    confman_node [applies args audit auth backup budget cli clock dev egress healthcheck http judge keys logs metrics
+        net node propose raft read recover room rotation run schema secrets serve shares spans tasks telemetry time tls
+        watch webhooks]
+    confman_node::args [Anchor]
+    confman_node::auth [access api_keys authenticator budget certificates claims credential directory issuers jws
+        key_form known last_used service_accounts throttle]
+    confman_node::auth::access [layers]
+    confman_node::auth::budget [QueueFull]
+    confman_node::auth::service_accounts [KeyDiscovery]
+    confman_node::backup [fetch]
+    confman_node::budget [MemoryBudget]
+    confman_node::cli [args audit dev healthcheck keys recover run]
+    confman_node::cli::args [Anchor Args AuditArgs AuditCommand BackupArgs BackupsArgs Command DEFAULT_COMPARE_INTERVAL
+        DEFAULT_ROLLBACK_WINDOW DevArgs HealthcheckArgs IssueArgs KeysArgs KeysCommand LogArgs LogFormat NewClusterArgs
+        RecoverArgs RestoreArgs RunArgs ServerArgs WebhookArgs default_disk_reserve_bytes default_login_failures]
+    confman_node::cli::audit [Anchor Finding Verified run verify]
+    confman_node::cli::dev [People run start]
+    confman_node::cli::healthcheck [run]
+    confman_node::cli::keys [run]
+    confman_node::cli::recover [list recover restore]
+    confman_node::cli::run [Fault block_on exit_code run]
+    confman_node::egress [AGENT EgressError EgressProxy]
+    confman_node::http [admin audit backups body call compare config console cursor drafts effective entrance extract
+        health history identity internal keys linger login middleware named namespaces negotiate parse poll projection
+        publish_requests render reply response rollback router routes schemas spring stamp_keys target trace watch
+        whoami work write]
+    confman_node::http::audit [verify]
+    confman_node::http::body [parse_request read_request]
+    confman_node::http::compare [compare]
+    confman_node::http::config [delete meta]
+    confman_node::http::console [SampleUsers]
+    confman_node::http::cursor [form state_suffix]
+    confman_node::http::extract [body call cursor named proof work]
+    confman_node::http::extract::body [expect_json invalid_value parse_json parse_request parse_value read read_json
+        read_request]
+    confman_node::http::extract::call [Call Caller PeerCertificates RemoteAddress bad_parameter not_found read_problem
+        refuse_parameters storage_problem]
+    confman_node::http::extract::cursor [decode decode_key encode foreign form state_suffix]
+    confman_node::http::extract::cursor::form [read write]
+    confman_node::http::extract::named [Named Target]
+    confman_node::http::extract::proof [check_body check_head problem]
+    confman_node::http::extract::work [Places Work]
+    confman_node::http::internal [retire_stamp_key]
+    confman_node::http::middleware [login]
+    confman_node::http::middleware::login [log_in]
+    confman_node::http::parse [parse]
+    confman_node::http::publish_requests [decide list open]
+    confman_node::http::render [dotenv properties]
+    confman_node::http::response [negotiate render reply view_cache]
+    confman_node::http::response::negotiate [etag expected_revision is_known precondition refuse_unsuited representation
+        require_accepted view_representation]
+    confman_node::http::response::render [Entry RenderError dotenv properties]
+    confman_node::http::response::render::dotenv [name_of render]
+    confman_node::http::response::render::properties [render]
+    confman_node::http::response::reply [AGE DEPRECATED INDEX JSON ROTATION_DUE VERSION json mark_deprecated
+        mark_rotation_due mark_secret mark_seen mark_tag mark_value not_modified problem unexpected with_body]
+    confman_node::http::response::view_cache [ViewCache]
+    confman_node::http::router [router]
+    confman_node::http::routes [admin audit backups compare config console drafts effective health history identity
+        internal keys namespaces parse poll projection publish_requests rollback schemas spring stamp_keys watch whoami
+        write]
+    confman_node::http::routes::admin [change_membership status take_snapshot transfer_leader]
+    confman_node::http::routes::audit [read verify]
+    confman_node::http::routes::audit::verify [verify]
+    confman_node::http::routes::backups [list take]
+    confman_node::http::routes::compare [compare]
+    confman_node::http::routes::config [delete meta read write]
+    confman_node::http::routes::config::delete [delete]
+    confman_node::http::routes::config::meta [SUFFIX describe read]
+    confman_node::http::routes::console [SampleUsers]
+    confman_node::http::routes::drafts [delete read write]
+    confman_node::http::routes::effective [read]
+    confman_node::http::routes::health [alive description metrics ready]
+    confman_node::http::routes::history [read]
+    confman_node::http::routes::identity [read write]
+    confman_node::http::routes::internal [act begin_backup change_membership cluster_standing declare_namespace
+        govern_cluster initialise namespaces publish_request publish_requests register_stamp_key release_namespace
+        retire_stamp_key stamp_keys status submit transfer_leader]
+    confman_node::http::routes::keys [issue list revoke]
+    confman_node::http::routes::namespaces [create delete list read write]
+    confman_node::http::routes::parse [parse]
+    confman_node::http::routes::poll [longest_wait wait]
+    confman_node::http::routes::projection [read standing]
+    confman_node::http::routes::publish_requests [decide list open read]
+    confman_node::http::routes::publish_requests::decide [decide]
+    confman_node::http::routes::publish_requests::list [read]
+    confman_node::http::routes::publish_requests::open [open]
+    confman_node::http::routes::rollback [roll_back roll_back_named]
+    confman_node::http::routes::schemas [mark read write]
+    confman_node::http::routes::spring [read]
+    confman_node::http::routes::stamp_keys [add read]
+    confman_node::http::routes::watch [follow open]
+    confman_node::http::routes::whoami [read]
+    confman_node::http::routes::write [Accepted Incoming answer begin check empty fresh pending propose written]
+    confman_node::http::spring [read]
+    confman_node::http::target [DIFF META key_path suffixed_key suffixed_path]
+    confman_node::judge [MayRead compile_with_references layout]
+    confman_node::logs [LogFormat]
+    confman_node::metrics [command_name]
+    confman_node::net [linger proxies remote serve tls]
+    confman_node::net::linger [Rest lend]
+    confman_node::net::proxies [TrustedProxies]
+    confman_node::net::remote [PeerCertificates RemoteAddress]
+    confman_node::net::serve [Listener Windows bind connections serve]
+    confman_node::net::serve::connections [Connection ConnectionLimits Parked]
+    confman_node::net::tls [Holder Live NodeCertificate PublicCertificate TlsError TlsFolder is_for_host refusal]
+    confman_node::raft [bootstrap call_error channel clock_skew comparison disk_space forward freshness handover
+        leadership membership memory network peers propose read report senders server settings snapshots status upgrade
+        validate wire]
+    confman_node::raft::clock_skew [Clock now]
+    confman_node::raft::disk_space [Room]
+    confman_node::raft::propose [Answered Checks Origin ProposeError Proposer command_name]
+    confman_node::raft::read [ReadError Reader Seen]
+    confman_node::raft::validate [Broken Judge JudgeError MayRead compile_with_references layout own_text]
+    confman_node::secrets [Voters]
+    confman_node::serve [Windows connections]
+    confman_node::serve::connections [ConnectionLimits Parked]
+    confman_node::shares [Quota]
+    confman_node::tasks [backup rotation watch webhooks]
+    confman_node::tasks::backup [BackupManifest BackupOptions Backups Destination DestinationError FileRecord TakeError
+        all fetch]
+    confman_node::tasks::backup::fetch [FetchError Fetched Wanted fetch find]
+    confman_node::tasks::rotation [Rotation]
+    confman_node::tasks::watch [Change Feed Filter Interest Keys Kinds Listener Place Refused Start Step WatchLimits
+        Watcher parse_position]
+    confman_node::tasks::webhooks [Options Service address lanes outbox payload resolve secret send status]
+    confman_node::tasks::webhooks::address [AddressRules local_ipv6_networks]
+    confman_node::tasks::webhooks::lanes [Lanes MAX_AT_ONCE MAX_PER_NAMESPACE Target target_of]
+    confman_node::tasks::webhooks::outbox [Outbox OutboxError Pending]
+    confman_node::tasks::webhooks::payload [EventFacts]
+    confman_node::tasks::webhooks::resolve [Names SystemNames]
+    confman_node::tasks::webhooks::secret [MAX_FILE_BYTES MAX_KEYS SecretError Secrets]
+    confman_node::tasks::webhooks::send [ATTEMPT CONNECT Message Sender trusted_roots]
+    confman_node::tasks::webhooks::status [webhooks_view]
+    confman_node::telemetry [applies logs metrics spans trace]
+    confman_node::telemetry::applies [Applies]
+    confman_node::telemetry::logs [LogFormat init]
+    confman_node::telemetry::metrics [CONTENT_TYPE Metrics Row command_name]
+    confman_node::telemetry::spans [Exporter Ids Span SpansError start]
+    confman_node::telemetry::trace [Trace parse traceparent]
+    confman_node::time [now]
+    confman_node::watch [WatchLimits]
+    confman_node::webhooks [address lanes outbox payload resolve secret send status]
+    confman_node::webhooks::address [local_ipv6_networks]
+    confman_operator [admission allowance answers args backoff certificates check cli conditions config_namespace
+        confman_cluster context controllers courier debug error expiry follow governance guards hex known lease logs
+        metrics names node_client observe_port printable publish_request reach remembered report run runtime seen
+        service_accounts signing_api stamp_keys sweep tasks telemetry translate uid_map watches]
+    confman_operator::admission [args]
+    confman_operator::admission::args [AdmissionArgs]
+    confman_operator::answers [is_younger]
+    confman_operator::certificates [Authority CertificateError Leaf]
+    confman_operator::check [run_with]
+    confman_operator::cli [args check run]
+    confman_operator::cli::args [Args CheckArgs Command print_crds]
+    confman_operator::cli::check [Finding check run run_with]
+    confman_operator::cli::run [operate run]
+    confman_operator::confman_cluster [applied certificates governance names silence]
+    confman_operator::confman_cluster::names [FIELD_MANAGER]
+    confman_operator::context [ROLLOUT]
+    confman_operator::controllers [cluster config_set governance namespace request]
+    confman_operator::controllers::cluster [control controller governance]
+    confman_operator::controllers::config_set [control controller]
+    confman_operator::controllers::governance [advised how_to_agree how_to_stamp_again]
+    confman_operator::controllers::namespace [control controller]
+    confman_operator::controllers::request [control controller]
+    confman_operator::error [CourierError Error is_forbidden is_outage with_causes]
+    confman_operator::names [FIELD_MANAGER Names cluster_id is_config_map_of_a_cluster]
+    confman_operator::node_client [answers courier verdict]
+    confman_operator::node_client::answers [Answers Holding is_younger objections_first refused whether_it_counts]
+    confman_operator::node_client::courier [CA CERTIFICATE Couriers Elsewhere INTERNAL_PORT KEY NodeAddress PEER_PORT
+        nodes_of parse_elsewhere]
+    confman_operator::node_client::verdict [Verdict name verdict]
+    confman_operator::printable [cut]
+    confman_operator::publish_request [changes news settled turns]
+    confman_operator::publish_request::changes [all inverse text]
+    confman_operator::runtime [admission_client args backoff caches conditions context debug guards lease patch
+        rate_limit reach request_queue service_accounts signal watches]
+    confman_operator::runtime::admission_client [AdmissionClient]
+    confman_operator::runtime::args [DEFAULT_NODE_IMAGE RunArgs RunConfig]
+    confman_operator::runtime::backoff [Backoffs QUIET_FAILURES]
+    confman_operator::runtime::caches [applied config_set_summary reconciles request_summary revisions settled stores
+        unreachable]
+    confman_operator::runtime::caches::applied [Applied]
+    confman_operator::runtime::caches::config_set_summary [ConfigSetSummary]
+    confman_operator::runtime::caches::reconciles [Looks]
+    confman_operator::runtime::caches::request_summary [ReferenceSummary RequestSummary SpecSummary StatusSummary
+        StepSummary]
+    confman_operator::runtime::caches::revisions [News]
+    confman_operator::runtime::caches::settled [Settled]
+    confman_operator::runtime::caches::stores [Stores]
+    confman_operator::runtime::caches::unreachable [Silences]
+    confman_operator::runtime::conditions [Wanted is_true merge now ready reconciling stalled]
+    confman_operator::runtime::context [CLUSTER_HOST Context Happened PROJECTOR ROLLOUT SECRET_READER Shared
+        calling_client how_to_bind let_in]
+    confman_operator::runtime::debug [router]
+    confman_operator::runtime::guards [Guards NOT_ENFORCED]
+    confman_operator::runtime::lease [LeaseLock NAME]
+    confman_operator::runtime::patch [status status_since]
+    confman_operator::runtime::rate_limit [Allowance]
+    confman_operator::runtime::reach [CLUSTER_UNAVAILABLE Reach cluster]
+    confman_operator::runtime::request_queue [Turns]
+    confman_operator::runtime::service_accounts [TokenIssuer TokenIssuers]
+    confman_operator::runtime::signal [stop_on_signal]
+    confman_operator::runtime::watches [Pause client config]
+    confman_operator::signing_api [PATH SignRequest SignResponse]
+    confman_operator::stamp_keys [RETIREMENTS_ENTRY]
+    confman_operator::tasks [expiry follow sweep]
+    confman_operator::tasks::expiry [remove]
+    confman_operator::tasks::follow [Bells run]
+    confman_operator::tasks::sweep [run]
+    confman_operator::telemetry [logs metrics server]
+    confman_operator::telemetry::logs [init]
+    confman_operator::telemetry::metrics [CONTENT_TYPE Exposition Kind Metrics Standing]
+    confman_operator::telemetry::server [serve serve_until_left]
+    confman_operator::translate [admins_warning changes config_set has_large_number mac pending projection rollout terms
+        text]
+    confman_operator::translate::changes [all inverse is_cut text whole]
+    confman_operator::translate::config_set [Written desired digest_of expired_schedule has_null overwritten pending
+        request request_name written]
+    confman_operator::translate::mac [governance_stamp mac_of signed_digest status_digests with_mac]
+    confman_operator::translate::pending [accepted is_cut shown]
+    confman_operator::translate::projection [format]
+    confman_operator::translate::rollout [Stage soak_warning stages]
+    confman_operator::translate::terms [FROZEN UNDONE check_allowed check_schedule check_undoable describe in_force
+        of_request of_view undone]
+    confman_operator::translate::text [cut printable]
+    confman_operator::uid_map [Forget UidMap]
+    confman_replication [NodeId leader membership progress read settings snapshot write]
+    confman_replication::leader [Leader await_change retry_after]
+    confman_replication::membership [Admission CHANGE_TIMEOUT Found INTERVAL QUORUM_WAIT Removal Replacement Seen Step
+        View unchanged view]
+    confman_replication::progress [has_quorum heard_ago matched_index]
+    confman_replication::read [INDEX_TIMEOUT POLICY can_serve]
+    confman_replication::settings [Pace SettingsError config]
+    confman_replication::snapshot [install]
+    confman_replication::write [Answered Attempt FORWARD_GRACE Forwarding Next ProposeError Retries Timeouts]
+    confman_schema [Breakage CompiledSchema Defect Form Held Holding NamespaceObject OpenChange RequestBreakage
+        SchemaCache SchemaError]
+    confman_sim [clients cluster faults invariants model network planted reader record run runtime state types upkeep
+        volume writer]
+    confman_sim::cluster [network upkeep]
+    confman_sim::cluster::network [Links Lost Network Peer Route]
+    confman_sim::model [Answer AppliedEntry Entry Event Freshness LogId Member NodeId Place Proposed Read Snapshot
+        SnapshotMeta StoredMembership StoredState Verdict Vote position_of]
+    confman_sim::planted [plant]
+    confman_sim::state [Raft]
+    confman_sim::types [AppliedEntry Event Freshness Place Read StoredState]
+    confman_store [backup codec keys planted snapshot types]
+    confman_store::codec [wire]
+    confman_store::types [TypeConfig]
+    confman_tidy [Finding TrackedFile arrows expect_none imports links names proofs reach repository_root scripts
+        tracked_files words]
+    confman_tidy::arrows [Metadata check]
+    confman_tidy::imports [cycles includes]
+    confman_tidy::links [check]
+    confman_tidy::names [MOST_LINES check]
+    confman_tidy::proofs [check]
+    confman_tidy::reach [check roots_of_manifest]
+    confman_tidy::scripts [check is_script]
+    confman_tidy::words [check]
+    confman_translate [FieldError MAX_DEPTH admins_warning changes check_depth cluster_governance config_set decision
+        defaults depth governance_digest has_large_number mac path pending projection request_spec requested_by
+        requester_stamp review_stamp rollout schema_in_config_map secret_file settings signed_review subjects terms text
+        workflow]
+    confman_translate::changes [all inverse is_cut text whole]
+    confman_translate::config_set [Written desired digest_of expired_schedule has_null overwritten pending request
+        request_name written]
+    confman_translate::mac [governance_stamp mac_of signed_digest status_digests with_mac]
+    confman_translate::pending [accepted is_cut shown]
+    confman_translate::projection [format]
+    confman_translate::rollout [Stage soak_warning stages]
+    confman_translate::terms [FROZEN UNDONE check_allowed check_schedule check_undoable describe in_force of_request
+        of_view undone]
+    confman_translate::text [cut printable]
 }

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
+use confman_e2e::harness::release::Release;
 use serde_json::{Value, json};
 
-use crate::{RECORDED, REPOSITORY};
+use crate::REPOSITORY;
 
 /// Keywords that promise nothing to a program. CEL rules cannot be compared as text; the admission tests cover them.
 const IGNORED: [&str; 6] = [
@@ -121,21 +122,24 @@ fn is_stricter(keyword: &str, old: &Value, new: &Value) -> Option<bool> {
     Some(is_stricter && !new.is_null())
 }
 
-/// A YAML or JSON file of the repository, as released and as it is now.
-fn versions(path: &str) -> anyhow::Result<(Value, Value)> {
-    let archive = format!("{RECORDED}/interface.tar.gz");
-    let released = Command::new("tar").args(["-xzOf", &archive, path]).output()?;
-    anyhow::ensure!(released.status.success(), "{released:?}");
-    let current = std::fs::read(format!("{REPOSITORY}/{path}"))?;
-    Ok((
-        serde_yaml::from_slice(&released.stdout)?,
-        serde_yaml::from_slice(&current)?,
-    ))
+/// Runs `tar` on the recorded interface of `release`.
+fn tar(release: Release, mode: &str, path: &str) -> anyhow::Result<String> {
+    let archive = release.file("interface.tar.gz");
+    let output = Command::new("tar").arg(mode).arg(archive).arg(path).output()?;
+    anyhow::ensure!(output.status.success(), "{output:?}");
+    Ok(String::from_utf8(output.stdout)?)
 }
 
+/// Compares the YAML or JSON file at `path`, or each one below it, with what every release had.
 fn assert_compatible(path: &str, pointer: &str) -> anyhow::Result<()> {
-    let (released, current) = versions(path)?;
-    assert_eq!(Comparison::of(&released, &current, pointer), [""; 0], "{path}");
+    for release in Release::all()? {
+        for file in tar(release, "-tzf", path)?.lines().filter(|it| !it.ends_with('/')) {
+            let released = serde_yaml::from_str(&tar(release, "-xzOf", file)?)?;
+            let current = serde_yaml::from_slice(&std::fs::read(format!("{REPOSITORY}/{file}"))?)?;
+            let breaks = Comparison::of(&released, &current, pointer);
+            assert_eq!(breaks, [""; 0], "{file} of release {}", release.version);
+        }
+    }
     Ok(())
 }
 
@@ -146,10 +150,7 @@ fn every_released_route_is_still_offered() -> anyhow::Result<()> {
 
 #[test]
 fn every_released_crd_field_is_still_accepted() -> anyhow::Result<()> {
-    for kind in ["confignamespace", "confmancluster", "publishrequest"] {
-        assert_compatible(&format!("charts/confman-crds/templates/{kind}.yaml"), "/spec")?;
-    }
-    Ok(())
+    assert_compatible("charts/confman-crds/templates", "/spec")
 }
 
 #[test]

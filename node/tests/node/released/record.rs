@@ -11,7 +11,7 @@ use confman_node::cli::dev::People;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::{ARCHIVE, CLUSTER_ID, idempotent_write, post_as, released_node, run};
+use super::{CLUSTER_ID, idempotent_write, post_as, released_node, run, version_two};
 use crate::cluster::{Cluster, Settings};
 use crate::http::Call;
 use crate::metrics::scrape;
@@ -19,13 +19,13 @@ use crate::recovery::{back_up, call, folder_url, start};
 use crate::wait::eventually;
 use crate::workflow::{APPS, publish, request_of};
 
-async fn send(cluster: &Cluster, method: Method, path: &str, body: Option<Value>) -> Value {
+pub(super) async fn send(cluster: &Cluster, method: Method, path: &str, body: Option<Value>) -> Value {
     let answer = call(cluster, method, path, body.as_ref()).await;
     assert!(answer.status < 300, "{path}: {}", answer.text);
     serde_json::from_str(&answer.text).unwrap_or_default()
 }
 
-async fn create(cluster: &Cluster, path: &str, settings: Value) {
+pub(super) async fn create(cluster: &Cluster, path: &str, settings: Value) {
     let body = json!({"path": path, "settings": settings});
     send(cluster, Method::POST, "/namespaces", Some(body)).await;
 }
@@ -176,7 +176,8 @@ async fn read_everything(cluster: &Cluster) -> BTreeMap<String, Value> {
     for id in listed("/publish-requests", "id").await {
         paths.push(format!("/publish-requests/{id}"));
     }
-    for namespace in ["/apps", "/manual", "/open", "/open/child", "/vault"] {
+    let namespaces = listed("/namespaces", "path").await;
+    for namespace in namespaces.iter().filter(|path| *path != "/") {
         paths.extend([format!("/namespaces{namespace}"), format!("/effective{namespace}")]);
         for key in listed(&format!("/config{namespace}"), "key").await {
             let key = format!("{namespace}/{key}");
@@ -202,6 +203,7 @@ fn copy(from: &Path, to: &Path) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "replaces the recording; needs the released binary"]
 async fn record_the_released_data() {
+    let (node, release) = released_node();
     let directory = tempfile::tempdir().expect("a temporary directory");
     let out = directory.path();
     let write = |name: &str, text: &str| std::fs::write(out.join(name), text).expect("the file can be written");
@@ -210,12 +212,8 @@ async fn record_the_released_data() {
     let settings = Settings::nodes(1).direct_writes();
     let settings = settings.with_variable("CONFMAN_WEBHOOK_SECRETS_DIR", secrets.path().display().to_string());
     let mut cluster = Cluster::prepare_with_id(settings, CLUSTER_ID);
-    cluster.run_from_now_on(
-        &released_node(),
-        "CONFMAN_BACKUP_URL",
-        &folder_url(&out.join("backups")),
-    );
-    cluster.run_from_now_on(&released_node(), "CONFMAN_BACKUP_INTERVAL_SECONDS", "0");
+    cluster.run_from_now_on(&node, "CONFMAN_BACKUP_URL", &folder_url(&out.join("backups")));
+    cluster.run_from_now_on(&node, "CONFMAN_BACKUP_INTERVAL_SECONDS", "0");
     cluster.start_node(0);
     let mut body = cluster.initialise();
     body.root_admins.push(Principal::api_key("reader"));
@@ -224,12 +222,18 @@ async fn record_the_released_data() {
     let courier = cluster.courier(0);
     eventually("the cluster is bootstrapped", async || courier.initialise(&body).await).await;
     cluster.wait_ready(0).await;
-    assert_eq!(cluster.status(0).await.expect("a status").version, "0.1.0");
+    assert_eq!(cluster.status(0).await.expect("a status").version, release.version);
 
     write("issued-key", &issue_keys(&cluster).await);
     write_values(&cluster).await;
     write_stamped_requests(&cluster).await;
     write("open-request", &write_http_requests(&cluster, &people).await);
+    if release.cluster_version >= 2 {
+        write(
+            version_two::REQUESTS,
+            &version_two::record(&cluster, &people).await.to_string(),
+        );
+    }
     write("responses.json", &json!(read_everything(&cluster).await).to_string());
     let url = format!("http://{}/api/v1/audit", cluster.http_address(0));
     let export = Call::new(Method::GET, url, Some(&cluster.reader_key)).header("accept", "application/x-ndjson");
@@ -251,5 +255,8 @@ async fn record_the_released_data() {
 
     // RocksDB's own logs name this machine.
     let options = ["--exclude=LOG", "--exclude=LOG.old.*", "--owner=0", "--group=0", "-czf"];
-    run(Command::new("tar").args(options).args([ARCHIVE, "."]).current_dir(out));
+    run(Command::new("tar")
+        .args(options)
+        .args([&release.archive(), "."])
+        .current_dir(out));
 }

@@ -1,0 +1,53 @@
+//! The current Rust types read the custom resources that a release stored, and write them back unchanged.
+
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest};
+use confman_e2e::harness::kubectl::{condition, text_at};
+use confman_e2e::harness::release::Release;
+use serde_json::{Value, from_value, json};
+
+fn round_trip(object: Value) -> anyhow::Result<Value> {
+    Ok(match text_at(&object, "/kind") {
+        "ConfigNamespace" => json!(from_value::<ConfigNamespace>(object)?),
+        "ConfigSet" => json!(from_value::<ConfigSet>(object)?),
+        "ConfmanCluster" => json!(from_value::<ConfmanCluster>(object)?),
+        "PublishRequest" => json!(from_value::<PublishRequest>(object)?),
+        other => anyhow::bail!("unknown kind {other}"),
+    })
+}
+
+/// The JSON pointers of what `found` lacks or has changed. An empty list equals an absent one.
+fn losses(stored: &Value, found: &Value, at: &str) -> Vec<String> {
+    match stored {
+        Value::Object(members) => members
+            .iter()
+            .flat_map(|(name, value)| losses(value, &found[name], &format!("{at}/{name}")))
+            .collect(),
+        Value::Array(items) if items.len() == found.as_array().map_or(0, Vec::len) => (0..items.len())
+            .flat_map(|index| losses(&items[index], &found[index], &format!("{at}/{index}")))
+            .collect(),
+        _ => Vec::from_iter((stored != found).then(|| format!("{at} was {stored} and is {found}"))),
+    }
+}
+
+#[test]
+fn stored_resources_survive_a_round_trip_through_the_current_types() -> anyhow::Result<()> {
+    for release in Release::all()? {
+        for stored in release.resources()? {
+            let [kind, name] = ["/kind", "/metadata/name"].map(|pointer| text_at(&stored, pointer));
+            let lost = losses(&stored, &round_trip(stored.clone())?, "");
+            assert_eq!(lost, [""; 0], "{kind} {name} of {}", release.version);
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn the_latest_recording_has_a_rollout_in_progress() -> anyhow::Result<()> {
+    let resources = Release::all()?.pop().expect("there is a release").resources()?;
+    for kind in ["ConfigNamespace", "ConfigSet", "PublishRequest"] {
+        let of_kind = resources.iter().filter(|object| object["kind"] == kind);
+        let mut reasons = of_kind.filter_map(|object| condition(object, "Delivered")?["reason"].as_str());
+        assert!(reasons.any(|it| ["RollingOut", "Soaking"].contains(&it)), "{kind}");
+    }
+    Ok(())
+}

@@ -1,0 +1,62 @@
+//! The custom resources of a release: records them, and stores them in an API server again.
+
+use anyhow::Context as _;
+use confman_e2e::harness::console::Console;
+use confman_e2e::harness::kubectl::Kubectl;
+use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::release::{Release, released_binaries};
+use confman_e2e::story;
+use serde_json::{Value, json};
+
+const NAMESPACE: &str = "recorded";
+
+/// The installed CRDs accept each recorded spec and status, and neither prune nor default a field. Admission must not be installed.
+pub(crate) fn expect_resources_to_be_stored_unchanged(kubectl: &Kubectl, release: Release) -> anyhow::Result<()> {
+    let recorded = release.resources()?;
+    if recorded.is_empty() {
+        return Ok(());
+    }
+    kubectl.quiet(&["create", "namespace", NAMESPACE])?;
+    let mut objects = recorded.clone();
+    for object in &mut objects {
+        // Without owner references, whose UIDs are of another cluster.
+        let metadata = &object["metadata"];
+        object["metadata"] = json!({"name": metadata["name"], "annotations": metadata["annotations"]});
+    }
+    let mut objects = send(kubectl, &["create"], &objects)?;
+    for (object, recorded) in objects.iter_mut().zip(&recorded) {
+        object["status"] = recorded["status"].clone();
+    }
+    let stored = send(kubectl, &["replace", "--subresource=status"], &objects)?;
+    assert_eq!(stored.len(), recorded.len());
+    for (stored, recorded) in stored.iter().zip(&recorded) {
+        for part in ["spec", "status"] {
+            assert_eq!(stored[part], recorded[part], "release {}", release.version);
+        }
+    }
+    Ok(())
+}
+
+/// Runs a `kubectl` command on `objects`, and returns them as the API server stored them.
+fn send(kubectl: &Kubectl, command: &[&str], objects: &[Value]) -> anyhow::Result<Vec<Value>> {
+    let file = tempfile::NamedTempFile::new()?;
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": objects});
+    std::fs::write(&file, list.to_string())?;
+    let path = file.path().to_str().context("the path is not UTF-8")?;
+    let options = ["-n", NAMESPACE, "--validate=strict", "-o", "json", "-f", path];
+    let printed = kubectl.quiet(&[command, &options].concat())?;
+    let stored = serde_json::Deserializer::from_str(&printed).into_iter();
+    Ok(stored.collect::<Result<_, _>>()?)
+}
+
+#[test]
+#[ignore = "replaces the recording; needs the released binaries and real pods"]
+fn record_the_released_resources() -> anyhow::Result<()> {
+    let binaries = released_binaries()?;
+    let path = Release::of_binaries(&binaries)?.file("resources.json");
+    let name = format!("confman-record-{}", std::process::id());
+    Kubernetes::lent(&Console::default(), &name, Origin::Local, |console, kubernetes| {
+        let resources = story::record_resources(console, kubernetes, binaries)?;
+        Ok(std::fs::write(path, serde_json::to_string_pretty(&resources)? + "\n")?)
+    })
+}

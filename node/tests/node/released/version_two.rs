@@ -1,0 +1,177 @@
+//! What releases of cluster version 2 and later record besides: change sets, undo, schedules, freezes and inherited values.
+
+use confman_node::cli::dev::People;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::Recording;
+use super::record::{create, send};
+use crate::cluster::Cluster;
+use crate::http::{Answer, Api};
+use crate::recovery::value;
+use crate::wait::eventually;
+
+/// The recorded file with the requests that [`finish`] needs.
+pub(super) const REQUESTS: &str = "requests.json";
+const LATER: &str = "2200-01-01T00:00:00Z";
+
+/// ada requests, and bob approves.
+struct Team {
+    ada: Api,
+    bob: Api,
+}
+
+impl Team {
+    fn of(cluster: &Cluster, people: &People) -> Self {
+        let [ada, bob] =
+            ["ada", "bob"].map(|name| Api::anonymous(cluster.http_address(0)).with_token(&people.token(name)));
+        Self { ada, bob }
+    }
+
+    async fn submit(&self, body: Value) -> Value {
+        let submitted = self.ada.post("/publish-requests", body).await;
+        submitted.assert_status(201);
+        submitted.json()
+    }
+
+    async fn approve(&self, request: &Value) -> Value {
+        let approved = decide(&self.bob, request, "approve").await;
+        approved.assert_status(200);
+        approved.json()
+    }
+
+    async fn submit_and_approve(&self, body: Value) -> Value {
+        self.approve(&self.submit(body).await).await
+    }
+
+    /// Approves the governance request that a 202 names.
+    async fn approve_governance(&self, accepted: Answer) {
+        accepted.assert_status(202);
+        let request = json!({"id": accepted.json()["requestId"]});
+        self.approve(&self.read(&request).await).await;
+    }
+
+    async fn read(&self, request: &Value) -> Value {
+        self.ada.get(&path(request)).await.json()
+    }
+}
+
+fn path(request: &Value) -> String {
+    format!("/publish-requests/{}", request["id"].as_str().expect("an ID"))
+}
+
+async fn decide(by: &Api, request: &Value, action: &str) -> Answer {
+    let body = json!({"digest": request["digest"]});
+    by.post(&format!("{}/{action}", path(request)), body).await
+}
+
+/// Returns the requests by their purpose.
+pub(super) async fn record(cluster: &Cluster, people: &People) -> Value {
+    // An undo window lasts a week at most. Log time never goes back, so one that opens in the future stays open for the tests.
+    let year = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).year();
+    assert!(year >= 2090, "record under faketime, as e2e/testdata/README.md shows");
+    let team = Team::of(cluster, people);
+    write_hierarchy(cluster, &team).await;
+
+    create(cluster, "/shop", json!({"governance": {"workflow": {}}})).await;
+    let changes = json!([{"key": "host", "value": "db-1"}, {"key": "port", "value": 5432},
+        {"key": "legacy", "value": true}, {"key": "servers[0].größe", "value": 1}]);
+    team.submit_and_approve(json!({"namespace": "/shop", "changes": changes}))
+        .await;
+    let changes = json!([{"key": "host", "value": "db-2"}, {"key": "pool", "value": 8}, {"key": "legacy", "operation": "Delete"}]);
+    let undoable = json!({"namespace": "/shop", "changes": changes, "undoWindow": "7d", "autoUndo": true});
+    let undone = team.submit_and_approve(undoable.clone()).await;
+    decide(&team.ada, &undone, "undo").await.assert_status(200);
+    let undoable = team.submit_and_approve(undoable).await;
+    let scheduled = json!({"namespace": "/shop", "key": "port", "value": 6432, "publishAt": LATER});
+    let scheduled = team.submit_and_approve(scheduled).await;
+    let changes = json!([{"key": "user", "value": "shop"}, {"key": "tls", "value": true}]);
+    let pending = team.submit(json!({"namespace": "/shop", "changes": changes})).await;
+
+    create(cluster, "/sale", json!({"governance": {"workflow": {}}})).await;
+    let freeze = json!({"freeze": {"until": LATER, "reason": "Black Friday"}});
+    team.ada.put("/namespaces/sale:freeze", freeze).await.assert_status(200);
+    let frozen = team
+        .submit_and_approve(json!({"namespace": "/sale", "key": "discount", "value": 20}))
+        .await;
+
+    let requests = [
+        ("undone", undone),
+        ("undoable", undoable),
+        ("scheduled", scheduled),
+        ("pending", pending),
+        ("frozen", frozen),
+    ];
+    Value::from_iter(requests.map(|(name, it)| (name, json!({"id": it["id"], "digest": it["digest"]}))))
+}
+
+/// An unreviewed parent above a reviewed child with a schema. The log has writes that cluster version 3 would refuse.
+async fn write_hierarchy(cluster: &Cluster, team: &Team) {
+    let put =
+        async |key: &str, value: Value| send(cluster, Method::PUT, &format!("/config/env/{key}"), Some(value)).await;
+    create(cluster, "/env", json!({"governance": {}})).await;
+    let schema = json!({"properties": {"replicas": {"maximum": 10}, "token": {"x-confman-encrypted": true}}});
+    let governance = json!({"workflow": {}, "schema": {"inline": schema.to_string()}});
+    create(cluster, "/env/prod", json!({"governance": governance})).await;
+    put("timeout", json!(30)).await;
+    put("region", json!("eu")).await;
+    let changes = json!([{"key": "timeout", "value": 3}, {"key": "region", "value": "us"}]);
+    team.submit_and_approve(json!({"namespace": "/env/prod", "changes": changes}))
+        .await;
+    // Both break the child's schema: one is too large, the other is stored in plain text.
+    put("replicas", json!(999)).await;
+    put("token", json!("plain")).await;
+
+    let marked = team.ada.patch("/config/env/region:meta", json!({"final": true})).await;
+    team.approve_governance(marked).await;
+    send(cluster, Method::DELETE, "/config/env/region", None).await;
+    put("region", json!("ap")).await;
+    let effective = send(cluster, Method::GET, "/effective/env/prod", None)
+        .await
+        .to_string();
+    assert!(effective.contains("\"ap\"") && effective.contains("999"), "{effective}");
+}
+
+/// Undoes, approves and unfreezes what the release left open; the schedule goes on waiting.
+pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
+    let requests: Value = serde_json::from_str(&recording.read(REQUESTS)).expect("JSON");
+    let team = Team::of(cluster, &recording.people());
+
+    decide(&team.bob, &requests["undone"], "undo").await.assert_status(409);
+    decide(&team.ada, &requests["undoable"], "undo")
+        .await
+        .assert_status(200);
+    assert_eq!(team.approve(&requests["pending"]).await["state"], "Published");
+
+    let frozen = &requests["frozen"];
+    assert_eq!(team.read(frozen).await["review"]["waiting"]["reason"], "Frozen");
+    let lifted = team.ada.put("/namespaces/sale:freeze", json!({"freeze": null})).await;
+    team.approve_governance(lifted).await;
+    eventually("the request that waited for the freeze is published", async || {
+        let request = team.read(frozen).await;
+        (request["state"] == "Published").then_some(()).ok_or(request)
+    })
+    .await;
+
+    let scheduled = team.read(&requests["scheduled"]).await;
+    assert_eq!(scheduled["state"], "Approved");
+    assert_eq!(scheduled["review"]["waiting"]["reason"], "Scheduled");
+
+    // An upgrade does not put the parent under its child's review, and the old violation locks nobody out.
+    cluster
+        .api(0)
+        .put("/config/env/colour", "blue")
+        .await
+        .assert_status(200);
+
+    for (key, expected) in [
+        ("shop/host", Some(json!("db-1"))),
+        ("shop/legacy", Some(json!(true))),
+        ("shop/pool", None),
+        ("shop/port", Some(json!(5432))),
+        ("shop/tls", Some(json!(true))),
+        ("sale/discount", Some(json!(20))),
+    ] {
+        assert_eq!(value(cluster, key).await, expected, "{key}");
+    }
+}
