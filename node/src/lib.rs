@@ -12,6 +12,7 @@
 
 pub mod auth;
 pub mod budget;
+mod changes;
 pub mod cli;
 pub mod egress;
 pub mod http;

@@ -32,6 +32,10 @@ pub struct ChangeSetBody {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub restore_to: Option<Timestamp>,
+    /// The content revision that the namespace must have at submission and at publication, as a dry run of `restoreTo` gives
+    /// it. `restoreTo` sets it by itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expected_revision: Option<u64>,
     /// Why, at most 2 KiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -64,6 +68,7 @@ impl ChangeSetBody {
             changes: None,
             reverts: None,
             restore_to: None,
+            expected_revision: None,
             reason: None,
             resubmits: None,
             on_behalf_of: BTreeSet::new(),

@@ -7,10 +7,13 @@ use confman_core::entry::{EntryMeta, Version};
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::value::{ConfigValue, ValueType};
+use confman_core::warning::Warning;
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
+
+use crate::publish_request::WarningSchema;
 
 /// One published value with its metadata.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -226,6 +229,10 @@ pub struct WrittenView {
     /// Where in the log the live version was written; an equal value makes no new one.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
+    /// Set if the write reached a descendant that requires approval or is frozen, but has no `protectInherited`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<WarningSchema>)]
+    pub warnings: Vec<Warning>,
 }
 
 #[cfg(test)]

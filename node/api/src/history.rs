@@ -86,8 +86,7 @@ impl VersionView {
 
 /// True if histories and diffs do not show the value of `version`.
 pub fn is_hidden(version: &Version) -> bool {
-    let is_protected = version.value.as_ref().is_some_and(|value| value.protection().is_some());
-    version.is_sensitive || is_protected
+    version.is_secret()
 }
 
 /// What changed between two versions of a key.

@@ -11,6 +11,7 @@ pub mod cursor;
 pub mod diff;
 pub mod draft;
 pub mod effective;
+pub mod effective_change;
 pub mod history;
 pub mod internal;
 pub mod key_form;

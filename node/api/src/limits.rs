@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use confman_core::effect::MAX_DESCENDANTS;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::RequestSpec;
 use confman_core::schema::MAX_SCHEMA_BYTES_V2;
@@ -51,6 +52,8 @@ limits! {
     VALUE = "value", ConfigValue::MAX_BYTES, "bytes", "Largest value in canonical form.";
     REQUEST_KEYS = "request-keys", RequestSpec::MAX_KEYS, "keys", "Most keys of a publish request.";
     REQUEST_BYTES = "request-bytes", RequestSpec::MAX_SET_BYTES, "bytes", "Most bytes of all values of a publish request, drafts included.";
+    DESCENDANTS = "descendants", MAX_DESCENDANTS, "namespaces", "Most namespaces that inherit from one whose values are changed.";
+    VALIDATION_TIME = "validation-time", 5_000, "ms", "How long validating a change against its descendants' schemas may take.";
     RESTORE_WALK = "restore-walk", 100_000, "events", "Most audit events of a namespace and its descendants after the time that it is restored to.";
     VALUE_DEPTH = "value-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of JSON in a body.";
     SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema; 262144 bytes at cluster version 1.";

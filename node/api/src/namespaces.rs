@@ -5,6 +5,8 @@ pub mod settings;
 use std::sync::Arc;
 
 use self::settings::{FreezeSchema, NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
+use confman_core::cluster::ClusterRecord;
+use confman_core::effect;
 use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{
@@ -12,9 +14,12 @@ use confman_core::namespace::{
     effective_channels, effective_workflow, inherited,
 };
 use confman_core::principal::Principal;
+use confman_core::warning::Warning;
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use crate::publish_request::WarningSchema;
 
 /// One config namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -66,6 +71,10 @@ pub struct EffectiveSettingsView {
     /// The freeze in force now, its own or an ancestor's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub freeze: Option<FreezeView>,
+    /// Whether its approvals and freezes also apply to the values that it inherits: `workflow.protectInherited`, or the cluster's
+    /// default. Absent before cluster version 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protect_inherited: Option<bool>,
 }
 
 /// A freeze in force.
@@ -110,11 +119,22 @@ impl NamespaceView {
             },
             inherits_from: ancestors.map(|ancestor| ancestor.path.clone()).collect(),
             freeze: FreezeView::at(lineage, now),
+            protect_inherited: None,
         };
         Self {
             effective: Some(effective),
             ..Self::of(namespace)
         }
+    }
+
+    /// Adds the effective settings that depend on `cluster`.
+    #[must_use]
+    pub fn in_cluster(mut self, cluster: Option<&ClusterRecord>) -> Self {
+        let cluster = cluster.filter(|cluster| cluster.version >= effect::CLUSTER_VERSION);
+        if let Some(effective) = &mut self.effective {
+            effective.protect_inherited = cluster.map(|cluster| effective.workflow.protects_inherited(cluster));
+        }
+        self
     }
 
     /// The view of `namespace`.
@@ -209,6 +229,10 @@ pub struct NamespaceWrittenView {
     pub path: NamespacePath,
     /// Log index of its last change.
     pub revision: u64,
+    /// The encrypted keys whose values were stored in plain text before the schema said so.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<WarningSchema>)]
+    pub warnings: Vec<Warning>,
 }
 
 /// A change of governance that waits for others: the old settings stay in force until they agree.

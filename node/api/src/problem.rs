@@ -324,7 +324,10 @@ mod tests {
     #[test]
     fn who_needs_approval_is_told_where_to_ask_for_it() {
         let namespace = confman_core::ids::NamespacePath::root();
-        let problem = Problem::from_rejection(Rejection::ApprovalRequired { namespace });
+        let problem = Problem::from_rejection(Rejection::ApprovalRequired {
+            namespace,
+            cause: String::new(),
+        });
         let expected = "/ requires approval; submit a publish request with POST /api/v1/publish-requests";
         assert_eq!(problem.detail, expected);
     }

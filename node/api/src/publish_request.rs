@@ -19,6 +19,7 @@ use utoipa::ToSchema;
 use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
+use crate::effective_change::EffectiveChangeView;
 
 // What stamps and approvals bind, for admission and clients.
 pub use confman_core::publish_request::{
@@ -59,6 +60,9 @@ pub struct PublishRequestView {
     /// The live version that the requester expected, 0 for no such key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_version: Option<u64>,
+    /// The content revision that the namespace must still have when it is published. A restore has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expected_revision: Option<u64>,
     /// The keys of a change set. Its `operation` is `Put` unless all have the same, and its `baseVersion` is 0.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<KeyChangeView>,
@@ -194,7 +198,8 @@ impl WaitingView {
 #[schema(as = Warning)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct WarningSchema {
-    /// `InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`. Later versions may add codes.
+    /// `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
+    /// `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`. Later versions may add codes.
     #[schema(example = "InvalidSyntax")]
     code: String,
     /// The key that is changed.
@@ -207,7 +212,7 @@ pub struct WarningSchema {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReviewView {
-    /// What it changes: from the version it was made against, or from the governance in force. Absent once that version is
+    /// What it changes: from the value it was made against, own or inherited, or from the governance in force. Absent once that version is
     /// not retained any more, and for a request that is decided and about governance. Of a change set, each path begins with
     /// the key, and the entry of a secret has no content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -225,10 +230,19 @@ pub struct ReviewView {
     /// Empty once it is decided.
     #[schema(value_type = Vec<String>)]
     pub eligible_approvers: BTreeSet<Principal>,
-    /// The keys of an open change set that have a newer version: approving it would publish nothing.
+    /// Why approving it would publish nothing: the keys of an open change set that have a newer version, and the deleted keys of
+    /// any open request that would now inherit another value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub outdated_keys: Vec<ConfigKey>,
+    /// The keys whose old or new value is inherited. For an open change of `final` or `inherit`, the first 200 values that it
+    /// changes in the namespace and its descendants.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub effective: Vec<EffectiveChangeView>,
+    /// True if a value would take effect as `final` over a descendant's own. An admin of the namespace and of its parent must then
+    /// be among the approvers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_admin: bool,
     /// Who else sees the change, while the request is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub impact: Option<ImpactView>,
@@ -538,6 +552,7 @@ impl PublishRequestView {
         let (json, value_type) = (json.transpose().ok()?, request.new_value().map(ConfigValue::value_type));
         let changes = request.changes().filter(|_| request.is_set()).map(KeyChangeView::of);
         let changes = changes.collect::<Option<_>>()?;
+        let expected_revision = request.spec().and_then(|spec| spec.expected_revision);
         let PublishRequest {
             id,
             object,
@@ -560,6 +575,7 @@ impl PublishRequestView {
             terms,
             is_held: _,
             undone,
+            inheritance: _,
         } = request;
         let (to_version, expected_version, governance) = match subject {
             Subject::Key(spec) if spec.is_set() => (None, None, None),
@@ -579,6 +595,7 @@ impl PublishRequestView {
             value_type,
             to_version,
             expected_version,
+            expected_revision,
             changes,
             governance,
             digest,

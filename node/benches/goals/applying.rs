@@ -111,6 +111,7 @@ fn initialise() -> Command {
         stamp_key: None,
         identity: Identity::default(),
         delegations: Delegations::default(),
+        initial_version: None,
     })
 }
 

@@ -4,6 +4,7 @@ mod caller;
 mod commands;
 mod context;
 mod governance;
+mod inheritance;
 mod journal;
 mod permission;
 mod repeat;

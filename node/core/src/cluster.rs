@@ -45,6 +45,9 @@ pub struct ClusterRecord {
     /// When the identity was last changed by others than the `ConfmanCluster`; none while nobody has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity_set_at: Option<Timestamp>,
+    /// The cluster version that it was created at, from 3 on. Upgrades and restores keep it, and with it the defaults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub initial_version: Option<u16>,
 }
 
 /// What governs a cluster as a whole, as its `ConfmanCluster` says it: who is in charge, who is who, and who declares what.
@@ -87,6 +90,11 @@ const fn first_version() -> u16 {
 }
 
 impl ClusterRecord {
+    /// The default of `workflow.protectInherited` and of a webhook's `values`. An upgrade changes neither.
+    pub fn has_version_3_defaults(&self) -> bool {
+        self.initial_version >= Some(crate::effect::CLUSTER_VERSION)
+    }
+
     /// True if an object in `kubernetes_namespace` may declare `path`.
     pub fn may_declare(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
         self.kubernetes_namespace == kubernetes_namespace || self.delegations.allow(kubernetes_namespace, path)

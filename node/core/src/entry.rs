@@ -159,6 +159,11 @@ pub struct Version {
 }
 
 impl Version {
+    /// True if it was stored as a secret, so that diffs, audit and webhooks must mask it.
+    pub fn is_secret(&self) -> bool {
+        self.is_sensitive || self.value.as_ref().is_some_and(|value| value.protection().is_some())
+    }
+
     /// The version without what it holds.
     pub fn head(&self) -> VersionHead {
         VersionHead {

@@ -15,6 +15,7 @@ pub mod cluster;
 pub mod delegation;
 pub mod diff;
 pub mod digest;
+pub mod effect;
 pub mod effective;
 pub mod entry;
 pub mod hold;

@@ -132,6 +132,8 @@ impl MemoryState {
                 self.idempotency.remove(&key);
             }
             Change::AppendAudit(event) => self.audit.push(*event),
+            // An index for readers; no rule reads it.
+            Change::ListInheritedEvent { .. } => {}
         }
     }
 
@@ -220,6 +222,12 @@ impl StateView for MemoryState {
         let entry = self.entries.get(&(namespace.clone(), key.clone()));
         let version = |number| self.versions.get(&(namespace.clone(), key.clone(), number));
         Ok(entry.and_then(|entry| entry.live).and_then(version).map(Version::head))
+    }
+
+    fn list_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, Infallible> {
+        let own = self.entries.values().filter(|entry| entry.namespace == *namespace);
+        let live = own.filter(|entry| entry.live.is_some());
+        Ok(live.take(limit).map(|entry| entry.key.clone()).collect())
     }
 
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, Infallible> {

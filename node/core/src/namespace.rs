@@ -9,6 +9,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
+use crate::cluster::ClusterRecord;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
@@ -55,6 +56,10 @@ pub struct Workflow {
     /// The longest undo window, zero for no undo; none: [`Self::MAX_UNDO_WINDOW`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_undo_window: Option<Period>,
+    /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits; none: as in its
+    /// ancestors, else the cluster's default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub protect_inherited: Option<bool>,
 }
 
 /// What a warning about a change does.
@@ -176,6 +181,7 @@ impl Workflow {
         warnings: None,
         default_undo_window: None,
         max_undo_window: None,
+        protect_inherited: None,
     };
 
     /// Both rules at once: the stricter of each. A default is no rule, so that of `self` comes first.
@@ -201,13 +207,16 @@ impl Workflow {
             warnings: self.warnings.max(other.warnings),
             default_undo_window: self.default_undo_window.or(other.default_undo_window),
             max_undo_window: self.max_undo_window.into_iter().chain(other.max_undo_window).min(),
+            protect_inherited: self.protect_inherited.max(other.protect_inherited),
         }
     }
 
     /// The cluster version that it needs.
     pub const fn cluster_version(self) -> u16 {
         let has_undo = self.default_undo_window.is_some() || self.max_undo_window.is_some();
-        if self.max_keys_per_request.is_some() || self.warnings.is_some() || has_undo {
+        if self.protect_inherited.is_some() {
+            crate::effect::CLUSTER_VERSION
+        } else if self.max_keys_per_request.is_some() || self.warnings.is_some() || has_undo {
             2
         } else {
             1
@@ -217,6 +226,12 @@ impl Workflow {
     /// The longest undo window that it allows.
     pub fn longest_undo_window(self) -> Period {
         self.max_undo_window.unwrap_or(Self::MAX_UNDO_WINDOW)
+    }
+
+    /// `protectInherited`, or its default in `cluster`.
+    pub fn protects_inherited(self, cluster: &ClusterRecord) -> bool {
+        self.protect_inherited
+            .unwrap_or_else(|| cluster.has_version_3_defaults())
     }
 
     /// True if a change with a warning is refused.
@@ -352,6 +367,14 @@ impl NamespaceSettings {
     pub const MAX_LABEL_NAME_BYTES: usize = 63;
     /// Longest value of a label in bytes.
     pub const MAX_LABEL_VALUE_BYTES: usize = 256;
+
+    /// The cluster version that they need.
+    pub fn cluster_version(&self) -> u16 {
+        if self.webhooks.iter().any(|target| target.values.is_some()) {
+            return crate::effect::CLUSTER_VERSION;
+        }
+        self.governance.cluster_version()
+    }
 
     /// Settings of these governance fields and nothing else.
     pub fn governed(governance: Governance) -> Self {

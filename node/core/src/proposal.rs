@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::api_key::ApiKeyRecord;
 use crate::idempotency::Idempotency;
-use crate::ids::{ConfigKey, NamespacePath, Timestamp};
+use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{Claim, NamespaceSettings};
 use crate::principal::Actor;
 use crate::stamp::{GovernanceStatement, Signed};
@@ -126,8 +126,7 @@ impl Command {
         let of_fields = match self {
             Self::InitialiseCluster(command) => command.cluster_version(),
             Self::SubmitRequest(SubmitRequest { spec, .. }) | Self::OpenRequest(OpenRequest { spec, .. }) => {
-                let of_keys = spec.keys().map(ConfigKey::cluster_version);
-                of_keys.fold(1 + u16::from(spec.is_set() || !spec.terms.is_empty()), u16::max)
+                spec.cluster_version()
             }
             Self::PutEntry(PutEntry { key, .. })
             | Self::DeleteEntry(DeleteEntry { key, .. })
@@ -137,7 +136,7 @@ impl Command {
             | Self::DescribeEntry(DescribeEntry { key, .. })
             | Self::NoteRotation(NoteRotation { key, .. }) => key.cluster_version(),
             Self::DeclareNamespace(DeclareNamespace { settings, .. })
-            | Self::PutNamespace(PutNamespace { settings, .. }) => settings.governance.cluster_version(),
+            | Self::PutNamespace(PutNamespace { settings, .. }) => settings.cluster_version(),
             Self::SetIdentity(command) => command.identity.cluster_version(),
             Self::GovernCluster(command) => command.governance.identity.cluster_version(),
             _ => 1,
@@ -180,7 +179,7 @@ impl Command {
             Self::RetireStampKey(_) => RetireStampKey::CLUSTER_VERSION,
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             #[cfg(feature = "next-version")]
-            Self::NextPutEntry(_) => 3,
+            Self::NextPutEntry(_) => 4,
         }
     }
 

@@ -12,10 +12,12 @@ use crate::value::ConfigValue;
 
 mod changes;
 mod governance;
+mod inheritance;
 mod terms;
 
 pub use changes::{KeyChange, KeyChangeRef, KeyState, RequestedChange, change_set_digest};
 pub use governance::{ClusterChange, GovernanceChange, SettingsChange};
+pub use inheritance::Inheritance;
 pub use terms::{Terms, Undone};
 
 /// What a requester asked for: the canonical spec of a `PublishRequest` object without `requestedBy`.
@@ -54,6 +56,10 @@ pub struct RequestSpec {
     /// The terms, as asked for.
     #[serde(default, skip_serializing_if = "Terms::is_empty")]
     pub terms: Terms,
+    /// The content revision that the namespace must still have at submission and at publication. A restore sets it, since it is
+    /// about all keys and not only those that it lists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expected_revision: Option<u64>,
 }
 
 impl RequestSpec {
@@ -250,6 +256,9 @@ pub struct PublishRequest {
     /// Set once it is undone; its state stays `Published`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undone: Option<Box<Undone>>,
+    /// What it depends on in other namespaces; none before cluster version 3, and if it cannot alter a view.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inheritance: Option<Box<Inheritance>>,
 }
 
 impl PublishRequest {

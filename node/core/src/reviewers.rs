@@ -20,7 +20,7 @@ pub struct Approvals {
     pub persons: BTreeSet<Principal>,
     /// How many are needed.
     pub required: u8,
-    /// True if those who must have a say all have; only governance asks for particular people.
+    /// True if those who must have a say all have; only governance, and a final value over a descendant's, asks for admins.
     pub has_all_sides: bool,
 }
 
@@ -60,6 +60,10 @@ pub(crate) fn is_by_person(identity: &Identity, step: &Step) -> bool {
 pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
     let counted = |has_right: &dyn Fn(&Actor) -> bool| counted(request, identity, has_right);
     let (approvers, persons) = counted(&|actor| may_review(request, lineage, actor));
+    let has_admins = || {
+        let has_admin_of = |lineage| !counted(&|actor| may(each(lineage), actor, Action::Govern)).0.is_empty();
+        has_admin_of(lineage) && has_admin_of(above(lineage).unwrap_or(lineage))
+    };
     match request.subject {
         Subject::Key(_) => {
             let now = required_of(
@@ -71,20 +75,15 @@ pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], ide
                 approvers,
                 persons,
                 required,
-                has_all_sides: true,
+                has_all_sides: !request.needs_admin() || has_admins(),
             }
         }
-        Subject::Governance(_) => {
-            let above = above(lineage).unwrap_or(lineage);
-            let (of_namespace, _) = counted(&|actor| may(each(lineage), actor, Action::Govern));
-            let (of_parent, _) = counted(&|actor| may(each(above), actor, Action::Govern));
-            Approvals {
-                approvers,
-                persons,
-                required: request.required_approvals,
-                has_all_sides: !of_namespace.is_empty() && !of_parent.is_empty(),
-            }
-        }
+        Subject::Governance(_) => Approvals {
+            approvers,
+            persons,
+            required: request.required_approvals,
+            has_all_sides: has_admins(),
+        },
     }
 }
 

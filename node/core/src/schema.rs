@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::value::{ConfigValue, ValueType};
+
 /// Most violations that one answer lists; one more, with keyword [`TOO_MANY`], says that there are others.
 pub const MAX_VIOLATIONS: usize = 50;
 /// Largest schema as text at cluster version 1, in bytes.
@@ -94,6 +96,16 @@ impl KeyRules {
     /// True where the value must not be shown to those who may not read it: encrypted or sensitive.
     pub fn hidden(&self) -> bool {
         self.encrypted || self.sensitive
+    }
+
+    /// True if `value` may be stored as it is under these rules.
+    pub fn is_protected(&self, value: &ConfigValue) -> bool {
+        let is_reference = value.value_type() == ValueType::SecretRef;
+        if self.encrypted {
+            is_reference || value.is_sealed()
+        } else {
+            !self.sensitive || is_reference || value.protection().is_some()
+        }
     }
 }
 

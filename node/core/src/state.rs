@@ -45,6 +45,8 @@ pub trait StateView {
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Self::Error>;
     /// The live version of a key, without its value; none if it is deleted or was never there.
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, Self::Error>;
+    /// The first `limit` live keys of a namespace, in order.
+    fn list_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, Self::Error>;
     /// One version of a key.
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, Self::Error>;
     /// One publish request.
@@ -212,4 +214,13 @@ pub enum Change {
     },
     /// The next audit event, by (index, seq); also moves the audit head.
     AppendAudit(Box<AuditEvent>),
+    /// Lists an audit event of an ancestor for a namespace whose effective values it changed.
+    ListInheritedEvent {
+        /// The descendant.
+        namespace: NamespacePath,
+        /// Log index of the event.
+        index: u64,
+        /// Its number among the events of that log entry.
+        seq: u32,
+    },
 }

@@ -1,9 +1,11 @@
 //! What the proposing leader found by the schemas, and which revisions it looked at. Apply compares the revisions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::digest::Digest;
+use crate::effect::ReadSet;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::schema::{KeyRules, Violation};
 use crate::warning::Warning;
@@ -32,6 +34,25 @@ pub struct Verdict {
     /// The warnings about the change. The leader looks for them only where `workflow.warnings` is `deny`; none elsewhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warnings: Option<Vec<Warning>>,
+    /// From cluster version 3 on, unless the result depends on nothing but the namespace's schemas and the new values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub views: Option<Box<ValidatedViews>>,
+}
+
+/// Which effective views the leader validated, and what it found that apply cannot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ValidatedViews {
+    /// [`crate::effect::Effect::fingerprint`] at the time.
+    pub fingerprint: Digest,
+    /// What that covers.
+    pub read: ReadSet,
+    /// The descendants with a value that a final key starts or stops to override under another spelling.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub overridden: BTreeSet<NamespacePath>,
+    /// True if a violation is about an immutable key. The list may be cut short, or not say so.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub changes_immutable: bool,
 }
 
 impl Verdict {

@@ -22,6 +22,16 @@ impl Warning {
     pub const TYPE_CHANGED: &str = "TypeChanged";
     /// A projection or the dotenv view would leave a key out.
     pub const NOT_RENDERABLE: &str = "NotRenderable";
+    /// The change reaches a descendant that would require more approvals or is frozen, but has no `protectInherited`.
+    pub const UNPROTECTED_DESCENDANT: &str = "UnprotectedDescendant";
+    /// The undo of the change would violate a schema.
+    pub const UNDO_VIOLATES_SCHEMA: &str = "UndoViolatesSchema";
+    /// A schema marks a key as encrypted whose value is stored in plain text.
+    pub const PLAIN_SECRET: &str = "PlainSecret";
+    /// The key is a secret only because of a descendant's schema.
+    pub const SECRET_IN_DESCENDANT: &str = "SecretInDescendant";
+    /// Spring clients will not get the value, because an ancestor has it as final under another spelling.
+    pub const OVERRIDDEN_BY_FINAL: &str = "OverriddenByFinal";
     /// Stands for the warnings that are not listed.
     pub const TOO_MANY: &str = "TooManyWarnings";
 

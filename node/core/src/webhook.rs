@@ -92,6 +92,9 @@ pub struct WebhookTarget {
     /// What messages carry beside Confman's own headers.
     #[serde(default, skip_serializing_if = "WebhookHeaders::is_empty")]
     pub headers: WebhookHeaders,
+    /// Whether messages show old and new values, except secrets; none: the cluster's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub values: Option<bool>,
 }
 
 impl WebhookTarget {

@@ -21,7 +21,7 @@ use confman_core::value::ConfigValue;
 
 use self::files::Kind;
 use self::flatten::{Flattener, Properties, Unreadable};
-use self::locks::Locks;
+pub use self::locks::Locks;
 use self::name::Name;
 
 /// A namespace and its own keys.

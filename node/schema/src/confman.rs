@@ -15,9 +15,12 @@ use super::pointer::join;
 
 /// The keyword that may stand at any value, not only at a key.
 pub(super) const ALLOWED_VALUES: &str = "x-confman-allowed-values";
-pub(super) const DEPRECATED: &str = "x-confman-deprecated";
-const ENCRYPTED: &str = "x-confman-encrypted";
-pub(super) const IMMUTABLE: &str = "x-confman-immutable";
+/// The keyword of a key that takes no new values.
+pub const DEPRECATED: &str = "x-confman-deprecated";
+/// The keyword of a key whose values are stored encrypted.
+pub const ENCRYPTED: &str = "x-confman-encrypted";
+/// The keyword of a key that is set once.
+pub const IMMUTABLE: &str = "x-confman-immutable";
 const ROTATION_DAYS: &str = "x-confman-rotation-days";
 pub(super) const SECRET_REF: &str = "x-confman-secret-ref";
 const SENSITIVE: &str = "x-confman-sensitive";

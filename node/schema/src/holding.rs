@@ -68,6 +68,11 @@ impl Holding {
         self.schemas.iter().any(rotates)
     }
 
+    /// True if some key is encrypted or sensitive.
+    pub fn has_secrets(&self) -> bool {
+        self.schemas.iter().any(|schema| schema.any_rule(KeyRules::hidden))
+    }
+
     /// True if some key is deprecated.
     pub fn deprecates(&self) -> bool {
         let deprecates = |schema: &Arc<CompiledSchema>| schema.any_rule(|rules| rules.deprecated.is_some());
@@ -113,12 +118,7 @@ impl Holding {
         if before == after {
             return Vec::new();
         }
-        let of_keys = keys.into_iter().flat_map(|key| self.of_transition(before, after, key));
-        let mut violations: Vec<Violation> = of_keys.collect();
-        violations.extend(self.of_references(after).into_iter().filter_map(|(key, violation)| {
-            // The same value that was there before is no new violation.
-            (before.get(&key) != after.get(&key)).then_some(violation)
-        }));
+        let mut violations = self.transition_violations(before, after, keys);
         let rules = |key: &str| self.key_rules(key);
         for schema in &self.schemas {
             match findings::find(schema, after, &rules) {
@@ -135,6 +135,21 @@ impl Holding {
             }
         }
         bounded(violations)
+    }
+
+    /// The part of [`Self::judge_all`] that needs only the changed `keys` in the objects, even under a schema that relates keys
+    /// to each other. It is all of it if the whole result has no [`Self::violations`].
+    pub fn transition_violations<'k>(
+        &self,
+        before: &NamespaceObject,
+        after: &NamespaceObject,
+        keys: impl IntoIterator<Item = &'k ConfigKey>,
+    ) -> Vec<Violation> {
+        let of_keys = keys.into_iter().flat_map(|key| self.of_transition(before, after, key));
+        // The same value that was there before is no new violation.
+        let references = self.of_references(after).into_iter();
+        let references = references.filter(|(key, _)| before.get(key) != after.get(key));
+        of_keys.chain(references.map(|(_, violation)| violation)).collect()
     }
 
     /// Every violation of `object` as it is.
@@ -214,7 +229,8 @@ impl Holding {
     }
 }
 
-fn at_key(key: &str, keyword: &str, message: String) -> Violation {
+/// A violation of `keyword` by the whole value of `key`.
+pub fn at_key(key: &str, keyword: &str, message: String) -> Violation {
     Violation {
         pointer: super::pointer::join("", key),
         keyword: keyword.to_owned(),
@@ -224,7 +240,7 @@ fn at_key(key: &str, keyword: &str, message: String) -> Violation {
 }
 
 /// In order, each once, at most [`MAX_VIOLATIONS`]; one more says how many are left out.
-fn bounded(mut violations: Vec<Violation>) -> Vec<Violation> {
+pub fn bounded(mut violations: Vec<Violation>) -> Vec<Violation> {
     violations.sort();
     violations.dedup();
     if violations.len() > MAX_VIOLATIONS {

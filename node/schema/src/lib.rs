@@ -29,6 +29,7 @@ mod tests;
 
 pub use cache::SchemaCache;
 pub use compile::CompiledSchema;
+pub use confman::{DEPRECATED, ENCRYPTED, IMMUTABLE};
 pub use error::{Defect, SchemaError};
-pub use holding::{Breakage, Holding, OpenChange, RequestBreakage};
+pub use holding::{Breakage, Holding, OpenChange, RequestBreakage, at_key, bounded};
 pub use object::{Form, Held, NamespaceObject};

@@ -111,6 +111,16 @@ impl NamespaceObject {
         }
     }
 
+    /// Sets or removes a key, and returns what it held.
+    pub fn replace(&mut self, key: &ConfigKey, held: Option<Held>) -> Option<Held> {
+        let members = self.json.as_object_mut()?;
+        let previous = members.remove(key.as_str()).zip(self.forms.remove(key.as_str()));
+        if let Some(held) = held {
+            self.set(key, held);
+        }
+        previous.map(|(json, form)| Held { json, form })
+    }
+
     /// This object after `key` became `held`, or was deleted.
     #[must_use]
     pub fn after(&self, key: &ConfigKey, held: Option<Held>) -> Self {

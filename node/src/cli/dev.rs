@@ -187,6 +187,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, people: &People) -> anyho
         stamp_key: None,
         identity: people.identity().with_defaults(),
         delegations: Delegations::default(),
+        initial_version: Some(confman_core::effect::CLUSTER_VERSION),
     });
     let origin = Origin {
         credential: Credential::Courier,

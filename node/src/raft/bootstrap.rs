@@ -12,6 +12,7 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::causes::with_causes;
 use confman_core::cluster::{ClusterRecord, FIRST_VERSION};
+use confman_core::effect;
 use confman_core::ids::ClusterId;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, InitialiseCluster};
@@ -117,6 +118,7 @@ impl Bootstrap {
         let known = self.inner.parts.state.cluster();
         self.check_cluster(&body, known.as_deref())?;
         // The cluster's record ends bootstrap, not Raft's first entry: what this body says enters with the record.
+        let mut initial_version = None;
         if known.is_none() {
             self.check_token(&body.token).await?;
             self.check_members(&body.members)?;
@@ -128,6 +130,7 @@ impl Bootstrap {
             if version > FIRST_VERSION {
                 body.identity = body.identity.with_defaults();
             }
+            initial_version = (version >= effect::CLUSTER_VERSION).then_some(effect::CLUSTER_VERSION);
             let needed = body.identity.cluster_version().max(body.workflow.cluster_version());
             if needed > version {
                 return Err(Problem::from_rejection(Rejection::NewerClusterVersion {
@@ -139,7 +142,7 @@ impl Bootstrap {
                 self.initialise_raft(members).await?;
             }
         }
-        self.propose(body, origin).await
+        self.propose(body, initial_version, origin).await
     }
 
     fn check_cluster(&self, body: &Initialise, known: Option<&ClusterRecord>) -> Result<(), Problem> {
@@ -257,7 +260,12 @@ impl Bootstrap {
     }
 
     /// Writes the cluster's record; the state machine answers a repeat of the same like the first.
-    async fn propose(&self, body: Initialise, origin: Origin) -> Result<Answered, Problem> {
+    async fn propose(
+        &self,
+        body: Initialise,
+        initial_version: Option<u16>,
+        origin: Origin,
+    ) -> Result<Answered, Problem> {
         let leader = self.inner.parts.raft.wait(Some(FIRST_LEADER_TIMEOUT));
         // Without a leader by then, proposing says so.
         let _ = leader
@@ -286,6 +294,7 @@ impl Bootstrap {
             stamp_key: Some(stamp_key),
             identity,
             delegations,
+            initial_version,
         });
         let answered = self.inner.parts.proposer.propose(command, origin).await;
         answered.map_err(|error| propose_problem(&error))

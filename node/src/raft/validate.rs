@@ -3,32 +3,43 @@
 
 mod in_force;
 mod namespaces;
+mod plain_secrets;
 mod schemas;
 mod spec;
+mod spellings;
+mod verdict;
+mod view_object;
+mod view_schemas;
+mod violations;
 mod warnings;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
+use confman_core::access::Action;
 use confman_core::apply::dry_run;
-use confman_core::entry::Version;
+use confman_core::effect::Edit;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
-use confman_core::namespace::ConfigNamespace;
+use confman_core::namespace::{ConfigNamespace, each, may};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
-use confman_core::proposal::{Command, Proposal};
+use confman_core::proposal::{Command, DescribeEntry, Proposal};
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
 use confman_schema::{Held, Holding, NamespaceObject, SchemaCache};
-use confman_store::{LiveRange, ReadError, Room, SnapshotView, StateReader};
+use confman_store::{ReadError, SnapshotView, StateReader};
 use parking_lot::RwLock;
 
 use self::in_force::Known;
 pub use self::namespaces::Broken;
 pub use self::schemas::{compile_with_references, own_text};
-use self::spec::refuse_plain;
+use self::spec::{authenticated, refuse_plain};
+use self::verdict::validates_effective_views;
+use self::violations::Purpose;
 pub use self::warnings::{MayRead, layout};
+use crate::auth::access::lineage;
 use crate::secrets::{Place, SecretError, Secrets};
 use crate::time::now;
 
@@ -67,14 +78,6 @@ pub struct Judge {
     /// Others wait: what may take long is left to be judged elsewhere.
     is_hurried: bool,
     known: Arc<RwLock<Known>>,
-}
-
-/// A change of one key.
-struct Change<'a> {
-    namespace: &'a NamespacePath,
-    key: &'a ConfigKey,
-    /// None deletes it.
-    value: Option<&'a ConfigValue>,
 }
 
 impl Judge {
@@ -146,7 +149,7 @@ impl Judge {
         self.state.read(|view| self.prepare_in(view, command))?;
         #[cfg(feature = "next-version")]
         if let Command::PutEntry(put) = command
-            && self.state.cluster_version() > 2
+            && self.state.cluster_version() > 3
         {
             *command = Command::NextPutEntry(put.clone());
         }
@@ -156,23 +159,26 @@ impl Judge {
     fn prepare_in(&self, view: &SnapshotView<'_>, command: &mut Command) -> Result<(), JudgeError> {
         match command {
             Command::PutEntry(put) => {
-                let change = change(&put.namespace, &put.key, Some(&put.value));
-                put.verdict = self.judge_write(view, change, &put.actor)?;
+                let edit = Edit::value(&put.key, Some(&put.value));
+                put.verdict = self.judge_write(view, &put.namespace, &edit, Some(&put.actor))?;
                 self.protect(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::PutDraft(put) => {
-                put.verdict = self.judge(view, &change(&put.namespace, &put.key, Some(&put.value)))?;
+                let edit = Edit::value(&put.key, Some(&put.value));
+                put.verdict = self.verdict(view, &put.namespace, &edit, Purpose::Write, &|_| false)?;
                 self.protect(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::DeleteEntry(delete) => {
-                delete.verdict = self.judge_write(view, change(&delete.namespace, &delete.key, None), &delete.actor)?;
+                let edit = Edit::value(&delete.key, None);
+                delete.verdict = self.judge_write(view, &delete.namespace, &edit, Some(&delete.actor))?;
             }
             Command::RollBackEntry(back) => {
                 let version = view.version(&back.namespace, &back.key, back.to_version)?;
                 let value = version.and_then(|version| version.value);
-                back.verdict =
-                    self.judge_write(view, change(&back.namespace, &back.key, value.as_ref()), &back.actor)?;
+                let edit = Edit::value(&back.key, value.as_ref());
+                back.verdict = self.judge_write(view, &back.namespace, &edit, Some(&back.actor))?;
             }
+            Command::DescribeEntry(describe) => describe.verdict = self.judge_description(view, describe)?,
             Command::OpenRequest(open) => {
                 open.verdict = self.judge_spec(view, &open.namespace, &open.spec, Some(&open.actor))?;
                 for (key, value) in open.spec.values_mut() {
@@ -187,14 +193,18 @@ impl Judge {
                     refuse_plain(&submit.spec, submit.verdict.as_ref())?;
                 }
             }
-            Command::ApproveRequest(review) | Command::PublishApproved(review) => self.judge_review(view, review)?,
+            Command::ApproveRequest(review) | Command::PublishApproved(review) => {
+                review.verdict = self.judge_request(view, &review.request_id, authenticated(&review.review))?;
+            }
             Command::PublishHeld(held) => match self.judge_request(view, &held.request_id, None) {
                 // Nobody waits for the answer, so the log has to record it.
                 Err(JudgeError::Refused(rejection)) => held.refusal = Some(rejection.to_string()),
                 verdict => held.verdict = verdict?,
             },
-            Command::UndoRequest(undo) => undo.verdict = self.judge_undo(view, &undo.request_id)?,
-            Command::UndoRollout(undo) => undo.verdict = self.judge_undo(view, &undo.request_id)?,
+            Command::UndoRequest(undo) => {
+                undo.verdict = self.judge_undo(view, &undo.request_id, authenticated(&undo.review))?;
+            }
+            Command::UndoRollout(undo) => undo.verdict = self.judge_undo(view, &undo.request_id, None)?,
             Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
                 self.check_schema(view, command)?;
             }
@@ -206,7 +216,6 @@ impl Judge {
             | Command::WithdrawRequest(_)
             | Command::DeleteDraft(_)
             | Command::DeleteNamespace(_)
-            | Command::DescribeEntry(_)
             | Command::SetIdentity(_)
             | Command::GovernCluster(_)
             | Command::RaiseClusterVersion(_)
@@ -230,59 +239,48 @@ impl Judge {
         key: &ConfigKey,
         value: &ConfigValue,
     ) -> Result<Vec<Violation>, JudgeError> {
-        let change = change(namespace, key, Some(value));
-        let verdict = self.state.read(|view| self.judge(view, &change))?;
+        let edit = Edit::value(key, Some(value));
+        // Whoever reads a draft is an editor, and descendants inherit roles together with values.
+        let verdict = self
+            .state
+            .read(|view| self.verdict(view, namespace, &edit, Purpose::Write, &|_| true))?;
         Ok(verdict.map(|verdict| verdict.violations).unwrap_or_default())
     }
 
-    /// The verdict on a direct write, with its warnings where they count.
+    /// The verdict on publishing `edit`, with its warnings where they count. `actor` gets the refusal, if over HTTP.
     fn judge_write(
         &self,
         view: &SnapshotView<'_>,
-        change: Change<'_>,
-        actor: &Actor,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, JudgeError> {
-        let mut verdict = self.judge(view, &change)?;
-        self.add_warnings(view, (change.namespace, &[change]), Some(actor), &mut verdict)?;
+        let may_read = |path: &NamespacePath| may_read(view, actor, path);
+        let mut verdict = self.verdict(view, namespace, edit, Purpose::Write, &may_read)?;
+        self.add_warnings(view, namespace, edit, &may_read, &mut verdict)?;
         Ok(verdict)
     }
 
-    /// The verdict on a change; none where no schema holds.
-    fn judge(&self, view: &SnapshotView<'_>, change: &Change<'_>) -> Result<Option<Verdict>, JudgeError> {
-        let in_force = self.in_force(view, change.namespace)?;
-        let holding = &in_force.holding;
-        if holding.is_empty() {
+    /// The verdict on a change of `final`; none if the description keeps it.
+    fn judge_description(
+        &self,
+        view: &SnapshotView<'_>,
+        command: &DescribeEntry,
+    ) -> Result<Option<Verdict>, JudgeError> {
+        let entry = view.entry(&command.namespace, &command.key)?;
+        let is_flipped = entry.is_some_and(|entry| entry.meta.is_final != command.meta.is_final);
+        if !is_flipped || !validates_effective_views(view)? {
             return Ok(None);
         }
-        let mut verdict = Verdict {
-            namespaces: in_force.revisions.clone(),
-            rules: holding.key_rules(change.key.as_str()),
-            ..Verdict::default()
-        };
-        if self.is_free(holding, change)? {
-            return Ok(Some(verdict));
-        }
-        let live = view.live(change.namespace, change.key)?;
-        verdict.live_version = Some(live.as_ref().map_or(0, |version| version.number));
-        let (before, content_revision) = self.before(view, change, holding, live)?;
-        verdict.content_revision = content_revision;
-        let after = before.after(change.key, change.value.map(|value| self.held(change, value)));
-        self.check_quick(holding, &after)?;
-        self.check_quick(holding, &before)?;
-        verdict.violations = holding.judge(&before, &after, change.key);
-        Ok(Some(verdict))
+        let edit = Edit::Final(&command.key, command.meta.is_final);
+        self.judge_write(view, &command.namespace, &edit, Some(&command.actor))
     }
 
-    /// True if nothing that was there before the change could make a difference.
-    fn is_free(&self, holding: &Holding, change: &Change<'_>) -> Result<bool, JudgeError> {
-        // No value may also mean a rollback to a version that is not applied here yet.
-        if change.value.is_none() || !holding.is_property_only() {
-            return Ok(false);
+    fn check_few(&self, keys: usize) -> Result<(), JudgeError> {
+        if self.is_hurried && keys > FEW_KEYS {
+            return Err(JudgeError::TakesLong);
         }
-        let held = change.value.map(|value| self.held(change, value));
-        let after = NamespaceObject::default().after(change.key, held);
-        self.check_quick(holding, &after)?;
-        Ok(holding.allows_from_anything(&after, change.key))
+        Ok(())
     }
 
     /// In a hurry, leaves what takes long to be judged elsewhere.
@@ -303,66 +301,16 @@ impl Judge {
         Ok(Holding::new(compiled))
     }
 
-    /// What the schemas see before the change: the key alone where they look at no more, else the whole namespace, whose
-    /// content revision then counts.
-    fn before(
-        &self,
-        view: &SnapshotView<'_>,
-        change: &Change<'_>,
-        holding: &Holding,
-        live: Option<Version>,
-    ) -> Result<(NamespaceObject, Option<u64>), JudgeError> {
-        let mut before = NamespaceObject::default();
-        if holding.is_property_only() {
-            if let Some(value) = live.and_then(|live| live.value) {
-                before.set(change.key, self.held(change, &value));
-            }
-            return Ok((before, None));
-        }
-        let before = self.whole(view, change.namespace)?;
-        Ok((before, Some(view.content_revision(change.namespace)?)))
+    /// A value of `key` in `namespace` as the schemas see it: decrypted, where it can be.
+    fn held(&self, namespace: &NamespacePath, key: &ConfigKey, value: &ConfigValue) -> Held {
+        Held::of(&self.opened(namespace, key, value))
     }
 
-    /// Every live value of a namespace.
-    fn whole(&self, view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<NamespaceObject, JudgeError> {
-        let range = LiveRange {
-            namespace,
-            prefix: "",
-            after: None,
-        };
-        let mut whole = NamespaceObject::default();
-        let mut room = Room::for_items(if self.is_hurried { FEW_KEYS } else { MOST_KEYS });
-        let more = view.live_versions(range, &mut room, |version| {
-            if let Some(value) = &version.value {
-                let held = self.held(&change(namespace, &version.key, None), value);
-                whole.set(&version.key, held);
-            }
-        })?;
-        if more.is_none() {
-            return Ok(whole);
-        }
-        if self.is_hurried {
-            return Err(JudgeError::TakesLong);
-        }
-        Err(Rejection::InvalidField {
-            field: "schema".to_owned(),
-            detail: format!(
-                "{namespace} has more than {MOST_KEYS} keys or {} bytes, too much for a schema about all of them",
-                Room::BYTES
-            ),
-        })?
-    }
-
-    /// A value as the schemas see it: opened, where it can be.
-    fn held(&self, change: &Change<'_>, value: &ConfigValue) -> Held {
-        let place = Place {
-            namespace: change.namespace,
-            key: change.key,
-        };
-        match self.secrets.open(place, value) {
-            Ok(plain) => Held::of(&plain),
-            Err(_) => Held::of(value),
-        }
+    fn opened<'v>(&self, namespace: &NamespacePath, key: &ConfigKey, value: &'v ConfigValue) -> Cow<'v, ConfigValue> {
+        let opened = value
+            .is_sealed()
+            .then(|| self.secrets.open(Place { namespace, key }, value));
+        opened.and_then(Result::ok).map_or(Cow::Borrowed(value), Cow::Owned)
     }
 
     /// Seals or keys a value where the rules ask for it.
@@ -386,13 +334,17 @@ impl Judge {
             self.secrets.key_digest(value.clone())
         };
         *value = protected.map_err(|error| match error {
-            SecretError::NoKey => JudgeError::Refused(Rejection::NotSealed { key: key.clone() }),
+            SecretError::NoKey => JudgeError::Refused(Rejection::NotSealed {
+                key: key.clone(),
+                is_stored: false,
+            }),
             SecretError::UnknownKey | SecretError::Damaged | SecretError::NoRandomness => JudgeError::Secret(error),
         })?;
         Ok(())
     }
 }
 
-fn change<'a>(namespace: &'a NamespacePath, key: &'a ConfigKey, value: Option<&'a ConfigValue>) -> Change<'a> {
-    Change { namespace, key, value }
+/// Without an `actor`, a refusal goes into an object's status or the log, so it may name no descendant.
+fn may_read(view: &SnapshotView<'_>, actor: Option<&Actor>, path: &NamespacePath) -> bool {
+    actor.is_some_and(|actor| may(each(&lineage(view.namespaces(), path)), actor, Action::ReadPublished))
 }

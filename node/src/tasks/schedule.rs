@@ -4,12 +4,14 @@
 //! request only once, so proposing early or twice changes nothing.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_core::causes::with_causes;
 use confman_core::hold::Hold;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
-use confman_core::outcome::Rejection;
+use confman_core::namespace::ConfigNamespace;
+use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, PublishHeld};
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::state::StateView as _;
@@ -36,6 +38,8 @@ struct Waiting {
     submitted_at: Option<Timestamp>,
     /// It was submitted for manual publishing.
     is_manual: bool,
+    /// Governance does not wait for its own namespace's freeze.
+    is_for_values: bool,
     retry_at: Option<Instant>,
 }
 
@@ -45,6 +49,7 @@ impl Waiting {
             publish_at: request.terms.publish_at,
             submitted_at: request.steps.first().map(|step| step.at),
             is_manual: request.waits_for_publisher,
+            is_for_values: request.spec().is_some(),
             namespace: request.namespace,
             retry_at: None,
         }
@@ -69,18 +74,15 @@ impl Schedule {
         let (time, instant) = (now(), Instant::now());
         let mut due = BTreeMap::<_, Vec<_>>::new();
         for (id, waiting) in &mut self.0 {
-            if waiting.is_manual
-                || waiting.retry_at > Some(instant)
-                || Hold::of(
-                    waiting.publish_at,
-                    &lineage(view.namespaces(), &waiting.namespace),
-                    time,
-                )
-                .is_some()
-            {
+            let lineage = lineage(view.namespaces(), &waiting.namespace);
+            let is_held = waiting.is_for_values && Hold::of(waiting.publish_at, &lineage, time).is_some();
+            if waiting.is_manual || waiting.retry_at > Some(instant) || is_held {
                 continue;
             }
-            if view.request(id)?.is_some_and(|request| request.is_held) {
+            if let Some(request) = view.request(id)?
+                && request.is_held
+                && !changes_frozen_values(view, &request, &lineage, time)?
+            {
                 let order = waiting.publish_at.or(waiting.submitted_at);
                 due.entry(waiting.namespace.clone())
                     .or_default()
@@ -117,6 +119,17 @@ impl Schedule {
     }
 }
 
+/// True if a protected namespace whose values `request` changes is frozen.
+fn changes_frozen_values(
+    view: &SnapshotView<'_>,
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    time: Timestamp,
+) -> Result<bool, ReadError> {
+    let found = request.effect(view, lineage)?.zip(view.cluster()?);
+    Ok(found.is_some_and(|(effect, cluster)| effect.freeze(&cluster, time).is_some()))
+}
+
 /// Publishes `requests` one after the other, and returns those that failed by themselves. The next check retries the rest.
 async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId> {
     let mut failed = Vec::new();
@@ -127,6 +140,11 @@ async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId
             refusal: None,
         });
         let reason = match proposer.propose_here(command).await.map(|answer| answer.verdict) {
+            // A freeze that only the leader's validation knows of can still hold it.
+            Ok(Ok(Outcome::Request(request))) if !request.state.is_final() => {
+                failed.push(id);
+                continue;
+            }
             Ok(Ok(_)) => continue,
             Ok(Err(Rejection::VerdictOutdated)) | Err(ProposeError::NoLeader | ProposeError::Overloaded) => break,
             Ok(Err(rejection)) => rejection.to_string(),

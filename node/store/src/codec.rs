@@ -50,7 +50,7 @@ pub use rows::Revision;
 /// Format of the envelope that this binary writes, and the only one it reads.
 pub const FORMAT: u8 = 1;
 /// Highest cluster version that this binary understands.
-pub const SUPPORTED_CLUSTER_VERSION: u16 = if cfg!(feature = "next-version") { 3 } else { 2 };
+pub const SUPPORTED_CLUSTER_VERSION: u16 = if cfg!(feature = "next-version") { 4 } else { 3 };
 /// Bytes before the body.
 pub const HEADER_BYTES: usize = 9;
 

@@ -57,7 +57,7 @@
 //! | `state` | 45 | path of the namespace *or of one above it*, 00, submit index u64, request id | empty: open requests of a subtree, by age |
 //! | `history` | 20 | path, 00, key, 00, number u64 | `Version` |
 //! | `audit` | 30 | index u64, seq u32 | `AuditEvent` |
-//! | `audit` | 31 | path of the namespace *or of one above it*, 00, index u64, seq u32 | empty: audit of a subtree, by time; `/` needs none |
+//! | `audit` | 31 | path of the namespace *or of one above it*, 00, index u64, seq u32 | empty: audit of a subtree, and ancestors' events that changed its effective values, by time; `/` needs none |
 //!
 //! 00 cannot occur in a path, a key, a request id or a Kubernetes name.
 

@@ -116,6 +116,7 @@ impl Stamper {
             draft: None,
             more: Vec::new(),
             terms: confman_core::publish_request::Terms::default(),
+            expected_revision: None,
         };
         let requester = self.sign(RequesterStatement {
             cluster_id: self.cluster_id.clone(),

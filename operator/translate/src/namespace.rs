@@ -192,6 +192,7 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
             kubernetes: channels.contains(&Channel::Kubernetes),
             http: channels.contains(&Channel::Http),
         }),
+        protect_inherited: None,
     })
 }
 

@@ -42,6 +42,7 @@ fn target(field: &str, path: &str, webhook: &Webhook) -> Result<WebhookTarget, F
         secret: secret_file(path, name).map_err(|error| wrong("name", &error))?,
         recursive: recursive.unwrap_or(false),
         headers: WebhookHeaders::parse(headers.clone()).map_err(|error| wrong("headers", &error))?,
+        values: None,
     })
 }
 

@@ -114,6 +114,9 @@ pub struct WorkflowSchema {
     /// The longest undo window; `0s` forbids undo. Default: inherited, else `7d`, which is also the limit.
     #[schema(pattern = "^([0-9]+[dhms])+$", example = "1d")]
     max_undo_window: Option<String>,
+    /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. Default: inherited,
+    /// else true in a cluster created at cluster version 3 and false in an upgraded one.
+    protect_inherited: Option<bool>,
 }
 
 /// Where people may ask and review; at least one is open.
@@ -183,4 +186,7 @@ pub struct WebhookTargetSchema {
     /// Further headers of the messages, at most 16.
     #[schema(required = false)]
     headers: BTreeMap<String, String>,
+    /// Whether messages about requests show old and new values; secrets never show. Default: true in a cluster created at cluster
+    /// version 3, false in an upgraded one.
+    values: Option<bool>,
 }

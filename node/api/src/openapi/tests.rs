@@ -40,6 +40,7 @@ fn settings(schema: SchemaBinding) -> NamespaceSettings {
                 warnings: Some(WarningMode::Deny),
                 default_undo_window: Some(Period::from_secs(3600)),
                 max_undo_window: Some(Period::from_secs(86_400)),
+                protect_inherited: Some(true),
             }),
             schema: Some(schema),
             history_retention: Some(HistoryRetention { versions: 20, days: 90 }),

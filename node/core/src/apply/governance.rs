@@ -5,5 +5,6 @@ pub(super) mod change;
 pub(super) mod delegation;
 pub(super) mod enact;
 pub(super) mod identity;
+pub(super) mod initial_roles;
 pub(super) mod rules;
 pub(super) mod stamp_key;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditHead, AuditResource, AuditWorkflow};
 use crate::digest::Digest;
+use crate::effect::Effect;
 use crate::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
 use crate::namespace::{each, inherited};
 use crate::outcome::Outcome;
@@ -16,6 +17,9 @@ use crate::webhook::{Delivery, TargetHealth, TargetName, WebhookEvent, deliverie
 use super::Accepted;
 use super::caller::Caller;
 use super::context::{Context, Lineage, Step, Stop};
+
+/// Most rows that one log entry adds to descendants' audit views. Beyond it each lists only the first keys of a change set.
+const MAX_INHERITED_EVENTS: usize = 50_000;
 
 /// The changes of one log entry, audit events included.
 pub(crate) struct Journal {
@@ -201,6 +205,38 @@ impl Journal {
             }
         }
         Ok(())
+    }
+
+    /// Lists the recorded changes in the audit view of each descendant whose values `effect` changes.
+    pub(crate) fn list_for_descendants(&mut self, effect: Option<&Effect>) {
+        let Some(effect) = effect.filter(|effect| !effect.descendants().is_empty()) else {
+            return;
+        };
+        let mut events = BTreeMap::new();
+        for change in &self.changes {
+            if let Change::AppendAudit(event) = change
+                && event.change.is_some()
+            {
+                events.insert(event.resource.key.as_ref(), event.seq);
+            }
+        }
+        let affected: Vec<_> = effect.affected_descendants().collect();
+        let most = (MAX_INHERITED_EVENTS / affected.len().max(1)).max(1);
+        let mut rows = Vec::new();
+        for view in affected {
+            let of_keys = view.changes().filter_map(|change| events.get(&Some(change.key())));
+            let mut listed: Vec<u32> = of_keys.copied().take(most).collect();
+            if effect.is_governance() && listed.is_empty() {
+                // A change of `inherit` is one event for all keys, and `final` may change only another spelling.
+                listed.extend(events.values().next());
+            }
+            rows.extend(listed.into_iter().map(|seq| Change::ListInheritedEvent {
+                namespace: view.path().clone(),
+                index: self.at.index,
+                seq,
+            }));
+        }
+        self.changes.extend(rows);
     }
 
     /// The command is accepted.

@@ -2,8 +2,9 @@
 
 use super::commands;
 use super::context::{Context, Step, Stop, check_may};
+use super::inheritance::{check_not_frozen, effect_of_request};
 use super::workflow::review::Review;
-use super::workflow::undo::check_available;
+use super::workflow::undo::{check_available, check_effect};
 use crate::access::Action;
 use crate::ids::LogPosition;
 use crate::outcome::Rejection;
@@ -41,13 +42,16 @@ fn check<V: StateView>(context: &Context<'_, V>, command: &Command) -> Step<(), 
             let namespace = &review.request.namespace;
             check_may(&review.reviewer.actor, Action::Publish, &review.lineage, namespace)?;
             review.check_publisher()?;
-            Ok(review.check_not_held(context.time)?)
+            review.check_not_held(context.time)?;
+            let effect = effect_of_request(context, &review.request, &review.lineage, None)?;
+            Ok(check_not_frozen(context, effect.as_ref(), &review.reviewer)?)
         }
         Command::UndoRequest(command) => {
             let review = Review::of(context, command, Decision::Undo)?;
             // First, since it is true for everybody and in every channel.
             check_available(context, &review.request, &review.lineage)?;
-            Ok(review.check_undoer().map(drop)?)
+            review.check_undoer()?;
+            check_effect(context, &review.request, &review.lineage, Some(&review.reviewer), None).map(drop)
         }
         other => commands::run(context, other).map(drop),
     }

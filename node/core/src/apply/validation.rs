@@ -1,12 +1,13 @@
 //! What the schemas said about a change: apply never evaluates one, it checks that the leader looked at what holds now.
 
+use crate::effect::Effect;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{each, effective_workflow, schema_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::schema::KeyRules;
 use crate::state::StateView;
-use crate::value::{ConfigValue, ValueType};
+use crate::value::ConfigValue;
 use crate::verdict::Verdict;
 
 use super::context::{Context, Lineage, Step, Stop};
@@ -17,6 +18,8 @@ pub(crate) struct Judged<'a> {
     pub(crate) lineage: &'a Lineage,
     /// Number of the live version, 0 for none.
     pub(crate) live: u64,
+    /// None before cluster version 3, and where nothing depends on it.
+    pub(crate) effect: Option<&'a Effect>,
 }
 
 impl<'a> Judged<'a> {
@@ -25,6 +28,7 @@ impl<'a> Judged<'a> {
         context: &Context<'_, V>,
         request: &'a PublishRequest,
         lineage: &'a Lineage,
+        effect: Option<&'a Effect>,
     ) -> Step<Self, V> {
         let namespace = &request.namespace;
         let only = request.key().map(|key| context.live(namespace, key)).transpose()?;
@@ -33,6 +37,7 @@ impl<'a> Judged<'a> {
             namespace,
             lineage,
             live,
+            effect,
         })
     }
 }
@@ -43,6 +48,7 @@ pub(crate) fn rules<V: StateView>(
     judged: &Judged<'_>,
     verdict: Option<&Verdict>,
 ) -> Step<KeyRules, V> {
+    check_views_are_current(context, judged.effect, verdict)?;
     let holding = || schema_lineage(each(judged.lineage));
     let Some(verdict) = verdict else {
         return if holding().next().is_none() {
@@ -64,6 +70,35 @@ pub(crate) fn rules<V: StateView>(
     Ok(verdict.rules.clone())
 }
 
+/// Refuses a verdict that was made for other effective views than those of `effect`.
+fn check_views_are_current<V: StateView>(
+    context: &Context<'_, V>,
+    effect: Option<&Effect>,
+    verdict: Option<&Verdict>,
+) -> Step<(), V> {
+    let Some(effect) = effect else {
+        return Ok(());
+    };
+    let is_current = match verdict.and_then(|verdict| verdict.views.as_ref()) {
+        Some(views) => effect.fingerprint(context.view, &views.read).map_err(Stop::Fault)? == views.fingerprint,
+        None => !effect.needs_validated_views(),
+    };
+    if !is_current {
+        Err(Rejection::VerdictOutdated)?;
+    }
+    Ok(())
+}
+
+/// Refuses a change of `final` or `inherit` whose `effect` adds a schema violation to some view.
+pub(crate) fn check_governance<V: StateView>(
+    context: &Context<'_, V>,
+    effect: Option<&Effect>,
+    verdict: Option<&Verdict>,
+) -> Step<(), V> {
+    check_views_are_current(context, effect, verdict)?;
+    Ok(check_violations(verdict.filter(|_| effect.is_some()))?)
+}
+
 /// As [`rules`], and refuses what breaks the schemas or has a warning that the workflow denies.
 pub(crate) fn check<V: StateView>(
     context: &Context<'_, V>,
@@ -82,13 +117,17 @@ pub(crate) fn check_schemas<V: StateView>(
     verdict: Option<&Verdict>,
 ) -> Step<KeyRules, V> {
     let rules = rules(context, judged, verdict)?;
-    let violations = verdict.map_or(&[][..], |verdict| verdict.violations.as_slice());
-    if !violations.is_empty() {
-        Err(Rejection::ValidationFailed {
-            violations: violations.to_vec(),
-        })?;
-    }
+    check_violations(verdict)?;
     Ok(rules)
+}
+
+fn check_violations(verdict: Option<&Verdict>) -> Result<(), Rejection> {
+    match verdict.filter(|verdict| !verdict.violations.is_empty()) {
+        Some(verdict) => Err(Rejection::ValidationFailed {
+            violations: verdict.violations.clone(),
+        }),
+        None => Ok(()),
+    }
 }
 
 fn check_warnings(lineage: &Lineage, verdict: Option<&Verdict>) -> Result<(), Rejection> {
@@ -107,16 +146,14 @@ fn check_warnings(lineage: &Lineage, verdict: Option<&Verdict>) -> Result<(), Re
 
 /// Refuses the value of a secret that is not protected as its rules ask for.
 pub(crate) fn check_protected(rules: &KeyRules, key: &ConfigKey, value: &ConfigValue) -> Result<(), Rejection> {
-    let is_reference = value.value_type() == ValueType::SecretRef;
-    let is_protected = if rules.encrypted {
-        is_reference || value.is_sealed()
-    } else {
-        !rules.sensitive || is_reference || value.protection().is_some()
-    };
-    if is_protected {
+    if rules.is_protected(value) {
         return Ok(());
     }
-    Err(Rejection::NotSealed { key: key.clone() })
+    // The leader protects a new value or refuses it, so this one was stored earlier.
+    Err(Rejection::NotSealed {
+        key: key.clone(),
+        is_stored: true,
+    })
 }
 
 /// Revision of the nearest namespace of `lineage` whose schema holds.

@@ -196,10 +196,13 @@ pub enum Rejection {
     #[error("precondition failed: read the current value and retry")]
     PreconditionFailed,
     /// Direct writes are off in this namespace.
-    #[error("{namespace} requires approval; submit a publish request")]
+    #[error("{}; submit a publish request", approval_required(namespace, cause))]
     ApprovalRequired {
         /// The namespace.
         namespace: NamespacePath,
+        /// Why, if the namespace's own workflow would allow the write.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        cause: String,
     },
     /// The people in this decision log in through different realms, and it is not known who is who.
     #[error(
@@ -301,13 +304,13 @@ pub enum Rejection {
         key: ConfigKey,
     },
     /// A secret that would enter the log as it is.
-    #[error(
-        "{key} is a secret, and the nodes have no sealing key; set spec.encryptionKeySecretRef of the ConfmanCluster, or --sealing-keys, or \
-         give a reference"
-    )]
+    #[error("{key} is a secret, and {}", if *is_stored { STORED_IN_PLAIN_TEXT } else { NO_SEALING_KEY })]
     NotSealed {
         /// The key.
         key: ConfigKey,
+        /// True if the value is that of a request, draft or version from before the key became a secret.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_stored: bool,
     },
     /// No such revision of a schema.
     #[error("there is no revision {revision} of schema {path}")]
@@ -318,12 +321,15 @@ pub enum Rejection {
         revision: u64,
     },
     /// Not enough people have approved by the policy of now.
-    #[error("{counted} approvals count, {required} are needed")]
+    #[error("{counted} approvals count, {required} are needed{}", if *needs_admin { ADMIN_NEEDED } else { "" })]
     NotEnoughApprovals {
         /// How many count.
         counted: u8,
         /// How many are needed.
         required: u8,
+        /// True if the approval of an admin is missing.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        needs_admin: bool,
     },
     /// The API key has ended, or its scope does not reach there.
     #[error("{principal} cannot be used for this: {detail}")]
@@ -368,6 +374,20 @@ pub enum Rejection {
         /// Why, and what to do instead.
         detail: String,
     },
+}
+
+const ADMIN_NEEDED: &str = ", including one from an admin of the namespace and of its parent";
+const NO_SEALING_KEY: &str = "the nodes have no sealing key; set spec.encryptionKeySecretRef of the ConfmanCluster, or \
+                              --sealing-keys, or give a reference";
+const STORED_IN_PLAIN_TEXT: &str = "this value was stored in plain text before a schema said so; submit a new value, \
+                                    which will be protected";
+
+fn approval_required(namespace: &NamespacePath, cause: &str) -> String {
+    if cause.is_empty() {
+        format!("{namespace} requires approval")
+    } else {
+        format!("this change in {namespace} requires approval: {cause}")
+    }
 }
 
 /// Why `what` is not at the revision that a caller expected: 0 stands for "is not there".

@@ -35,12 +35,16 @@ pub struct InitialiseCluster {
     /// Which other Kubernetes namespaces may declare which paths.
     #[serde(default, skip_serializing_if = "Delegations::is_empty")]
     pub delegations: Delegations,
+    /// The cluster version to start at, from 3 on; none: the lowest that the other fields need.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub initial_version: Option<u16>,
 }
 
 impl InitialiseCluster {
     /// The cluster version that it needs, and that the cluster begins at.
     pub fn cluster_version(&self) -> u16 {
-        self.identity.cluster_version().max(self.workflow.cluster_version())
+        let needed = self.identity.cluster_version().max(self.workflow.cluster_version());
+        needed.max(self.initial_version.unwrap_or(needed))
     }
 }
 

@@ -127,6 +127,9 @@ pub struct DescribeEntry {
     pub meta: EntryMeta,
     /// What must hold of what was said before, by its canonical digest; there is always something, if only that nothing is said.
     pub expected: Precondition,
+    /// The leader's validation of a change of `final`, from cluster version 3 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verdict: Option<Verdict>,
 }
 
 /// Notes that a live value is older than its schema allows. Once a version: a repeat, or another live version, changes

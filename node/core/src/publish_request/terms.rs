@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{PublishRequest, RequestState, StepKind};
 use crate::digest::Digest;
 use crate::ids::{LogPosition, Period, Timestamp};
+use crate::namespace::ConfigNamespace;
 use crate::principal::Principal;
 
 /// The terms of a request. They are part of its digest.
@@ -63,6 +64,11 @@ impl PublishRequest {
         let has_published = self.state == RequestState::Published && self.inverse().next().is_some();
         let step = self.steps.iter().find(|step| step.kind == StepKind::Published);
         step.filter(|_| has_published).map(|step| step.at)
+    }
+
+    /// True if it was published in an earlier namespace at the path of `namespace`, which has been deleted since.
+    pub fn predates(&self, namespace: &ConfigNamespace) -> bool {
+        self.published_at().is_some_and(|time| time < namespace.created_at)
     }
 
     /// When its undo window ends in a namespace that now allows `longest`; none without one, and before publication.

@@ -168,6 +168,7 @@ pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
         draft: None,
         more: Vec::new(),
         terms: Terms::default(),
+        expected_revision: None,
     }
 }
 
@@ -182,6 +183,7 @@ pub fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: Option<S
         stamp_key: key,
         identity: Identity::default(),
         delegations: Delegations::default(),
+        initial_version: None,
     })
 }
 
@@ -300,6 +302,7 @@ pub fn webhook_target(name: &str) -> WebhookTarget {
         secret: SecretSource::parse("hook").expect("a secret"),
         recursive: false,
         headers: WebhookHeaders::default(),
+        values: None,
     }
 }
 

@@ -91,6 +91,7 @@ pub fn call(world: &World, act: &Act) -> Option<Command> {
                 key,
                 meta: meta.clone(),
                 expected: Precondition::Any,
+                verdict: None,
             })
         }
         Act::Submit { .. }

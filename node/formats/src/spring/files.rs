@@ -1,6 +1,8 @@
 //! Keys that hold a whole Spring file, such as `application.yml` from a `ConfigMap`.
 
+use confman_api::limits;
 use confman_api::spring::SpringTarget;
+use confman_core::ids::ConfigKey;
 use confman_core::value::{ConfigValue, ValueType};
 
 use super::flatten::{Flattener, ON_PROFILE, Properties, Unreadable, take};
@@ -9,11 +11,14 @@ use crate::decode::{decode, guess_charset};
 use crate::message::Report;
 use crate::options::Quotes;
 use crate::read;
+use crate::tree::Node;
 
 /// The name of the files that all applications share.
 const SHARED: &str = "application";
 /// Lowest precedence first.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "properties"];
+/// How Spring Boot wrote [`ON_PROFILE`] before 2.4.
+const OLD_ON_PROFILE: &str = "spring.profiles";
 const ON_PLATFORM: &str = "spring.config.activate.on-cloud-platform";
 
 /// What a key is to an application. Greater takes precedence.
@@ -35,12 +40,7 @@ pub(super) struct File {
 
 impl Kind {
     pub(super) fn of(key: &Key, target: &SpringTarget) -> Self {
-        let is_text = matches!(key.value.value_type(), ValueType::String | ValueType::Binary);
-        let lower = key.name.as_str().to_ascii_lowercase();
-        let Some((stem, extension)) = lower.rsplit_once('.').filter(|_| is_text) else {
-            return Self::Property;
-        };
-        let Some(extension) = EXTENSIONS.iter().position(|known| *known == extension) else {
+        let Some((stem, extension)) = file_name(&key.name, &key.value) else {
             return Self::Property;
         };
         let applications = target.applications.iter().filter_map(|path| path.segments().last());
@@ -82,20 +82,13 @@ impl File {
         active: &[String],
         flattener: &mut Flattener,
     ) -> Result<Vec<(usize, Properties)>, Unreadable> {
-        let bytes = value.canonical_bytes();
-        let decoded = decode(bytes, guess_charset(bytes)).map_err(|_| Unreadable::Line(1))?;
-        let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
-        let documents = match EXTENSIONS[self.extension] {
-            "properties" => read::properties::read(&text, Some(Quotes::Keep), &mut Report::default())?,
-            _ => read::yaml::read(&text)?,
-        };
+        let documents = documents(value, self.extension)?;
         let mut found = Vec::new();
         for (number, document) in (1..).zip(documents) {
             let line = document.line;
             let mut properties = flattener.document(document)?;
             let mut conditions = take(&mut properties, ON_PROFILE);
-            // How Spring Boot wrote it before 2.4.
-            conditions.extend(take(&mut properties, "spring.profiles"));
+            conditions.extend(take(&mut properties, OLD_ON_PROFILE));
             let matches = conditions.iter().map(|condition| profiles::matches(condition, active));
             let matches: Vec<_> = matches.collect::<Option<_>>().ok_or(Unreadable::Line(line))?;
             let platforms = take(&mut properties, ON_PLATFORM);
@@ -107,4 +100,37 @@ impl File {
         }
         Ok(found)
     }
+}
+
+/// The lower-case stem and the index in [`EXTENSIONS`] of a key that could be a Spring file.
+fn file_name(key: &ConfigKey, value: &ConfigValue) -> Option<(String, usize)> {
+    let is_text = matches!(value.value_type(), ValueType::String | ValueType::Binary);
+    let (stem, extension) = key.as_str().rsplit_once('.').filter(|_| is_text)?;
+    let extension = EXTENSIONS.iter().position(|it| it.eq_ignore_ascii_case(extension))?;
+    Some((stem.to_ascii_lowercase(), extension))
+}
+
+fn documents(value: &ConfigValue, extension: usize) -> Result<Vec<Node>, Unreadable> {
+    let bytes = value.canonical_bytes();
+    let decoded = decode(bytes, guess_charset(bytes)).map_err(|_| Unreadable::Line(1))?;
+    let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
+    Ok(match EXTENSIONS[extension] {
+        "properties" => read::properties::read(&text, Some(Quotes::Keep), &mut Report::default())?,
+        _ => read::yaml::read(&text)?,
+    })
+}
+
+/// Every property that a key can give to some application with some profiles. What cannot be read gives none: such a key fails
+/// the whole response.
+pub(super) fn possible_properties(key: &ConfigKey, value: &ConfigValue) -> Properties {
+    let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
+    let mut properties = flattener.key(key, value).unwrap_or_default();
+    let documents = file_name(key, value).and_then(|(_, extension)| documents(value, extension).ok());
+    for document in documents.into_iter().flatten() {
+        properties.extend(flattener.document(document).unwrap_or_default());
+    }
+    for condition in [ON_PROFILE, OLD_ON_PROFILE, ON_PLATFORM] {
+        take(&mut properties, condition);
+    }
+    properties
 }

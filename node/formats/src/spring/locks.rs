@@ -5,11 +5,13 @@ use std::collections::BTreeSet;
 use confman_core::ids::ConfigKey;
 use confman_core::value::{ConfigValue, ValueType};
 
+use super::files::possible_properties;
 use super::flatten::Properties;
 use super::name::Name;
 
-#[derive(Default)]
-pub(super) struct Locks {
+/// The Spring properties that final keys take from the namespaces below, under any spelling.
+#[derive(Default, PartialEq, Eq)]
+pub struct Locks {
     keys: BTreeSet<ConfigKey>,
     properties: BTreeSet<String>,
     /// Objects and lists, which are final with all that is or could be in them.
@@ -17,6 +19,18 @@ pub(super) struct Locks {
 }
 
 impl Locks {
+    /// Adds what a final key locks for any application and profile.
+    pub fn add_key(&mut self, key: &ConfigKey, value: &ConfigValue) {
+        self.add(key, value, &possible_properties(key, value));
+    }
+
+    /// True if these lock a property of a descendant's key that `other` does not.
+    pub fn override_more_than(&self, other: &Self, key: &ConfigKey, value: &ConfigValue) -> bool {
+        let properties = possible_properties(key, value);
+        let mut names = properties.keys().map(|name| Name::of(name));
+        !other.has_key(key) && names.any(|name| self.covers(&name) && !other.covers(&name))
+    }
+
     pub(super) fn add(&mut self, key: &ConfigKey, value: &ConfigValue, properties: &Properties) {
         self.keys.insert(key.clone());
         if value.value_type() == ValueType::Json {
@@ -31,7 +45,8 @@ impl Locks {
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    /// True without any final key.
+    pub fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }
 

@@ -51,6 +51,7 @@ pub(crate) fn setup() -> Vec<Command> {
         stamp_key: None,
         identity: Identity::default(),
         delegations: Delegations::default(),
+        initial_version: None,
     });
     vec![initialise, namespace(DIRECT, UNREVIEWED), namespace(REVIEWED, BY_TWO)]
 }
@@ -138,6 +139,7 @@ pub(super) fn open((namespace, key): Place, value: &str) -> Command {
             draft: None,
             more: Vec::new(),
             terms: Terms::default(),
+            expected_revision: None,
         },
         namespace,
         resubmits: None,

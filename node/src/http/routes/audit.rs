@@ -1,4 +1,4 @@
-//! The audit trail of a namespace and those below it: in pages, or as an export of the whole chain.
+//! The audit trail of a namespace, those below it, and the changes that it inherits: in pages, or as an export of the whole chain.
 
 mod export;
 mod filter;
@@ -49,26 +49,28 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         let detail = "the path names no namespace that the caller may read";
         return Err(Problem::new(ProblemType::NotFound, detail));
     }
-    let is_visible = {
-        let filter = filter.clone();
-        move |event: &AuditEvent| {
-            filter.matches(event) && may(&namespaces, &actor, Action::ReadPublished, &event.resource.namespace)
-        }
-    };
+    let is_readable =
+        move |event: &AuditEvent| may(&namespaces, &actor, Action::ReadPublished, &event.resource.namespace);
     let mut response = if exported {
         let subject = export::Subject {
             namespace,
             filtered: !filter.is_empty(),
-            is_visible: Box::new(is_visible),
+            is_visible: Box::new(move |event| filter.matches(event) && is_readable(event)),
         };
         export::export(app, subject).await?
     } else {
-        let take = move |event: &AuditEvent| match (filter.is_past(event, order), is_visible(event)) {
-            (true, _) => Take::End,
-            (false, true) => Take::Keep,
-            (false, false) => Take::PassOver,
-        };
-        let page = app.list(move |view| view.audit_below(&namespace, range, take)).await?;
+        let page = app.list(move |view| {
+            view.audit_with_inherited(&namespace, range, |event| {
+                // An ancestor's event is listed only if it changed what the caller can read here.
+                let is_visible = namespace.is_below(&event.resource.namespace) || is_readable(event);
+                match (filter.is_past(event, order), filter.matches(event) && is_visible) {
+                    (true, _) => Take::End,
+                    (false, true) => Take::Keep,
+                    (false, false) => Take::PassOver,
+                }
+            })
+        });
+        let page = page.await?;
         let json = if with_values {
             let page = values::add(app, page).await?;
             reply::to_json(&page_view(call, limit, page.items, page.next))?

@@ -290,6 +290,8 @@ fn recorded(answered: Answered) -> Result<Response<Body>, Problem> {
 /// A draft's value, say, is none of the courier's business.
 fn leave_out_value(request: &mut PublishRequest) {
     request.value = None;
+    // It names descendants, and operators of version 0.2 reject the field.
+    request.inheritance = None;
     if let Subject::Key(spec) = &mut request.subject {
         spec.value = None;
     }

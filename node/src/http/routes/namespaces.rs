@@ -5,6 +5,7 @@ mod part;
 use axum::body::Body;
 use confman_api::namespaces::{CreateNamespaceBody, NamespaceView, NamespaceWrittenView};
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::reading::Consistency;
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
@@ -56,10 +57,12 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         .last()
         .filter(|_| more)
         .map(|last| cursor::encode(call, last.as_str()));
+    let cluster = app.reader.state().cluster();
     let items: Vec<_> = page
         .into_iter()
         .filter_map(|path| namespaces.get(path))
         .map(|namespace| NamespaceView::within(namespace, &lineage(&namespaces, &namespace.path), now()))
+        .map(|view| view.in_cluster(cluster.as_deref()))
         .collect();
     listing::as_of(
         call.headers(),
@@ -91,7 +94,7 @@ pub async fn create(app: &App, call: &Call, body: Body) -> Result<Response<Body>
     let incoming = write::begin(app, call, Body::from(bytes), Action::Govern, &path).await?;
     let accepted = put(app, incoming, &path, settings, Some(0)).await?;
     let location = HeaderValue::try_from(format!("{PREFIX}{path}"));
-    let mut response = written(accepted, StatusCode::CREATED)?;
+    let mut response = written(app, accepted, StatusCode::CREATED).await?;
     if let Ok(location) = location {
         response.headers_mut().insert(LOCATION, location);
     }
@@ -125,7 +128,7 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
         return part::report(app, &path, &settings).await;
     }
     let accepted = put(app, incoming, &path, settings, expected).await?;
-    written(accepted, StatusCode::OK)
+    written(app, accepted, StatusCode::OK).await
 }
 
 /// A schema that the caller may not read is not there. The rules say the same where it is bound.
@@ -176,11 +179,24 @@ async fn put(
 }
 
 /// `status` with the new revision, or 202 with the request that waits for others.
-fn written(accepted: Accepted, status: StatusCode) -> Result<Response<Body>, Problem> {
+async fn written(app: &App, accepted: Accepted, status: StatusCode) -> Result<Response<Body>, Problem> {
     let Outcome::NamespaceDeclared { path, revision } = accepted.outcome else {
         return write::pending(accepted);
     };
-    let mut response = write::answer(status, &NamespaceWrittenView { path, revision }, accepted.index)?;
+    // The write has happened, so a node that lags answers all the same, from what it has.
+    let _ = app.reader.prepare(Consistency::AtLeast(accepted.index)).await;
+    let (judge, written) = (app.judge.clone(), path.clone());
+    let warnings = app.list(move |view| {
+        let namespace = view.namespace(&written)?;
+        let schema = namespace.as_ref().and_then(|it| it.settings.governance.schema.as_ref());
+        Ok(judge.plain_secret_warnings(view, &written, schema).unwrap_or_default())
+    });
+    let view = NamespaceWrittenView {
+        path,
+        revision,
+        warnings: warnings.await?,
+    };
+    let mut response = write::answer(status, &view, accepted.index)?;
     schemas::mark(&mut response, revision);
     Ok(response)
 }

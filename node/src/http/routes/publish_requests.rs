@@ -14,12 +14,12 @@ use confman_api::publish_request::PublishRequestView;
 use confman_api::reading::Consistency;
 use confman_api::target;
 use confman_core::access::Action;
+use confman_core::effect;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{each, effective_workflow};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
-use confman_core::warning::Warning;
-use confman_store::{ReadError, SnapshotView};
+use confman_store::SnapshotView;
 use http::Response;
 
 use crate::auth::access::{Namespaces, lineage, may};
@@ -27,7 +27,6 @@ use crate::auth::known::Known;
 use crate::http::App;
 use crate::http::extract::call::{Call, Caller, not_found, storage_problem};
 use crate::http::response::reply;
-use crate::raft::validate::Judge;
 
 const PREFIX: &str = "/api/v1/publish-requests/";
 
@@ -78,21 +77,38 @@ pub(super) async fn reviewed(
     caller: Option<&Known>,
 ) -> Result<PublishRequestView, Problem> {
     let (caller, judge) = (caller.cloned(), app.judge.clone());
-    let (request, review, warnings) = app
+    let (review, warnings, request) = app
         .list(move |view| {
             // What else is shown is of this moment, so the request must be, too.
             let request = view.request(&found.id)?.unwrap_or(found);
-            let mut review = review::of(view, &request)?;
-            let warnings = warnings(&judge, view, &request, caller.as_ref())?;
-            if let Some(caller) = caller.filter(|_| request.spec().is_some() && !request.state.is_final()) {
-                review.impact = Some(impact::of(view, &request, &caller)?);
+            let may_read = |path: &NamespacePath| may_read(view, caller.as_ref(), path);
+            if request.state.is_final() {
+                return Ok((review::of(view, &request, None, &may_read)?, Vec::new(), request));
             }
-            Ok((request, review, warnings))
+            let mut current = request.clone();
+            let effect = request.effect(view, &lineage(view.namespaces(), &request.namespace))?;
+            let cluster = view
+                .cluster()?
+                .filter(|cluster| cluster.version >= effect::CLUSTER_VERSION);
+            if let Some((effect, cluster)) = effect.as_ref().zip(cluster) {
+                current.raise_requirements(effect, &cluster);
+            }
+            let mut review = review::of(view, &current, effect.as_ref(), &may_read)?;
+            let warnings = judge.warnings_of_effect(view, &current, effect.as_ref(), &may_read)?;
+            if let Some(effect) = &effect {
+                review.impact = caller.is_some().then(|| impact::of(effect, &may_read));
+                if request.spec().is_none() {
+                    review.effective = impact::of_governance(&judge, view, effect, &may_read)?;
+                }
+            }
+            Ok((review, warnings, request))
         })
         .await?;
     let lineage = lineage(&app.reader.state().namespaces(), &request.namespace);
+    let is_recreated = lineage.first().is_some_and(|namespace| request.predates(namespace));
+    let undo_until = request.undo_until(effective_workflow(each(&lineage)).longest_undo_window());
     Ok(PublishRequestView {
-        undo_until: request.undo_until(effective_workflow(each(&lineage)).longest_undo_window()),
+        undo_until: undo_until.filter(|_| !is_recreated),
         review: Some(review),
         warnings,
         ..view_of(request)?
@@ -112,7 +128,10 @@ pub(super) async fn written(
     // The write has happened, so a node that lags answers all the same, from what it has.
     let _ = app.reader.prepare(Consistency::AtLeast(index)).await;
     let (caller, judge) = (call.actor()?.clone(), app.judge.clone());
-    let found = app.list(move |view| Ok((warnings(&judge, view, &request, Some(&caller))?, request)));
+    let found = app.list(move |view| {
+        let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
+        Ok((judge.request_warnings(view, &request, &may_read)?, request))
+    });
     let (warnings, request) = found.await?;
     Ok(PublishRequestView {
         warnings,
@@ -120,16 +139,9 @@ pub(super) async fn written(
     })
 }
 
-/// Without a `caller` they name no namespace below: the operator shows them to whoever may read an object.
-fn warnings(
-    judge: &Judge,
-    view: &SnapshotView<'_>,
-    request: &PublishRequest,
-    caller: Option<&Known>,
-) -> Result<Vec<Warning>, ReadError> {
-    let may_read =
-        |path: &NamespacePath| caller.is_some_and(|caller| may(view.namespaces(), caller, Action::ReadPublished, path));
-    judge.request_warnings(view, request, &may_read)
+/// Without a `caller` no namespace below is named: the operator shows the answer to whoever may read an object.
+fn may_read(view: &SnapshotView<'_>, caller: Option<&Known>, path: &NamespacePath) -> bool {
+    caller.is_some_and(|caller| may(view.namespaces(), caller, Action::ReadPublished, path))
 }
 
 /// A request as readers see it.

@@ -49,6 +49,14 @@ async fn propose(
     target: KeyTarget,
     asked: RollbackBody,
 ) -> Result<Response<Body>, Problem> {
+    let earlier = || {
+        let version = app
+            .reader
+            .state()
+            .version(&target.namespace, &target.key, asked.to_version)?;
+        Ok(version.and_then(|version| version.value))
+    };
+    let warning = write::bypass_warning(app, call, &target, earlier).await?;
     let command = Command::RollBackEntry(RollBackEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),
@@ -62,6 +70,7 @@ async fn propose(
         let view = written(app, call, PublishRequest::clone(request), accepted.index).await?;
         return write::answer(StatusCode::ACCEPTED, &view, accepted.index);
     }
-    let view = write::written(target, &accepted.outcome)?;
+    let mut view = write::written(target, &accepted.outcome)?;
+    view.warnings.extend(warning);
     write::answer(StatusCode::OK, &view, accepted.index)
 }

@@ -7,12 +7,16 @@ use confman_api::namespaces::PendingView;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::target::KeyTarget;
 use confman_core::access::Action;
+use confman_core::effect::Edit;
 use confman_core::idempotency::{Idempotency, IdempotencyKey, body_digest, fingerprint, key_digest};
 use confman_core::ids::NamespacePath;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
 use confman_core::proposal::Command;
 use confman_core::state::StateView as _;
+use confman_core::value::ConfigValue;
+use confman_core::warning::Warning;
+use confman_store::ReadError;
 use http::header::{CONTENT_TYPE, IF_MATCH};
 use http::{HeaderName, HeaderValue, Response, StatusCode};
 use serde::Serialize;
@@ -26,6 +30,7 @@ use crate::http::response::reply;
 use crate::raft::bootstrap::propose_problem;
 use crate::raft::propose::Origin;
 use crate::raft::read::Seen;
+use crate::raft::validate::Judge;
 use crate::time::now;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -181,6 +186,32 @@ pub fn pending(accepted: Accepted) -> Result<Response<Body>, Problem> {
     answer(StatusCode::ACCEPTED, &view, accepted.index)
 }
 
+/// The warning about a direct write of `target` that bypasses a descendant's approvals or freeze. Call it before the write, whose
+/// `value` is loaded only if there can be one.
+pub(super) async fn bypass_warning(
+    app: &App,
+    call: &Call,
+    target: &KeyTarget,
+    value: impl FnOnce() -> Result<Option<ConfigValue>, ReadError>,
+) -> Result<Option<Warning>, Problem> {
+    let is_possible = app.judge.has_unprotected_descendant(&target.namespace);
+    if !is_possible.map_err(|error| storage_problem(&error))? {
+        return Ok(None);
+    }
+    let value = value().map_err(|error| storage_problem(&error))?;
+    let (target, caller) = (target.clone(), call.actor()?.clone());
+    app.list(move |view| {
+        let may_read = |path: &NamespacePath| may(view.namespaces(), &caller, Action::ReadPublished, path);
+        Judge::write_warning(
+            view,
+            &target.namespace,
+            &Edit::value(&target.key, value.as_ref()),
+            &may_read,
+        )
+    })
+    .await
+}
+
 /// What a command made of the key in `target`.
 pub fn written(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Problem> {
     let KeyTarget { namespace, key } = target;
@@ -198,6 +229,7 @@ pub fn written(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Prob
         version: *version,
         digest: *digest,
         position: *position,
+        warnings: Vec::new(),
     })
 }
 

@@ -1,14 +1,23 @@
 //! What schemas say about whole namespaces: as they are, and under a schema that somebody wants to bind.
 
+use std::sync::Arc;
+
+use confman_core::effect::{Edit, Effect, KeyEffect};
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
-use confman_core::namespace::{ConfigNamespace, SchemaBinding, each, inherited, schema_lineage};
+use confman_core::namespace::{ConfigNamespace, SchemaBinding, each, schema_lineage};
 use confman_core::outcome::Rejection;
-use confman_core::schema::Violation;
-use confman_schema::{Holding, OpenChange};
+use confman_core::schema::{MAX_VIOLATIONS, Violation};
+use confman_core::warning::Warning;
+use confman_schema::{Holding, bounded};
 use confman_store::SnapshotView;
 
-use super::{Judge, JudgeError, MOST_REQUESTS, change};
-use crate::auth::access::lineage;
+use super::plain_secrets::{self, PlainSecret};
+use super::verdict::validates_effective_views;
+use super::view_object::ViewObject;
+use super::view_schemas::ViewSchemas;
+use super::violations::{Purpose, Validator};
+use super::{Judge, JudgeError, MOST_REQUESTS};
+use crate::auth::access::{layers, lineage};
 
 /// What a schema would break.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,47 +32,73 @@ impl Judge {
     /// What would break in the namespace at `path` if `schema` were its own.
     pub fn would_break(&self, path: &NamespacePath, schema: Option<&SchemaBinding>) -> Result<Broken, JudgeError> {
         self.state.read(|view| {
-            let lineage = lineage(view.namespaces(), path);
-            let above: Vec<_> = schema_lineage(inherited(each(&lineage)).skip(1)).collect();
-            let mut own = ConfigNamespace::clone(lineage.first().ok_or_else(|| Rejection::NamespaceNotFound {
-                namespace: path.to_string(),
-            })?);
-            own.settings.governance.schema = schema.cloned();
-            let all: Vec<_> = std::iter::once(&own).chain(above).collect();
-            self.broken(view, path, &self.holding(view, &all)?)
+            let lineage = with_schema(view, path, schema)?;
+            let owners: Vec<_> = schema_lineage(each(&lineage)).collect();
+            Ok(Broken {
+                live: self.live_violations(view, path, &self.holding(view, &owners)?)?,
+                requests: self.broken_requests(view, path, &lineage)?,
+            })
         })
     }
 
-    fn broken(&self, view: &SnapshotView<'_>, path: &NamespacePath, holding: &Holding) -> Result<Broken, JudgeError> {
-        let live = self.whole(view, path)?;
-        let requests = view.open_requests(path, MOST_REQUESTS)?;
-        let keyed = || {
-            requests
-                .iter()
-                .flat_map(|request| request.changes().map(move |asked| (request, asked)))
-        };
-        let open: Vec<_> = keyed()
-            .map(|(request, asked)| OpenChange {
-                request: &request.id,
-                key: asked.key,
-                held: asked
-                    .value
-                    .map(|value| self.held(&change(path, asked.key, None), value)),
-            })
-            .collect();
-        let broken = holding.breaks(&live, &open);
-        let key_of = |id: &RequestId| {
-            keyed()
-                .find(|(request, _)| request.id == *id)
-                .map(|(_, asked)| asked.key.clone())
-        };
-        let named = broken.requests.into_iter();
-        Ok(Broken {
-            live: broken.live,
-            requests: named
-                .filter_map(|broken| Some((broken.request.clone(), key_of(&broken.request)?, broken.violations)))
-                .collect(),
-        })
+    /// The open requests of the first namespace of `lineage` that would add a violation to its own view.
+    fn broken_requests(
+        &self,
+        view: &SnapshotView<'_>,
+        path: &NamespacePath,
+        lineage: &[Arc<ConfigNamespace>],
+    ) -> Result<Vec<(RequestId, ConfigKey, Vec<Violation>)>, JudgeError> {
+        let mut broken = Vec::new();
+        for request in view.open_requests(path, MOST_REQUESTS)? {
+            let Some(first) = request.changes().next() else {
+                continue;
+            };
+            let edit = Edit::Values(request.changes().map(|it| (it.key, it.value)).collect());
+            let Some(effect) = Effect::on_own_view(view, lineage, &edit, validates_effective_views(view)?)? else {
+                continue;
+            };
+            let schemas = ViewSchemas::of(self, view, &effect)?;
+            let mut violations = Validator::new(self, view, &edit, Purpose::Write)
+                .run(&schemas, &|_| false)?
+                .violations;
+            let plain = edit
+                .new_values()
+                .filter(|(key, value)| !schemas.own_rules(key).is_protected(value));
+            let changed = plain.filter(|(key, _)| effect.own().key(key).is_some_and(KeyEffect::changes_value));
+            violations.extend(changed.map(|(key, _)| plain_secrets::in_request(key)));
+            if !violations.is_empty() {
+                broken.push((request.id.clone(), first.key.clone(), bounded(violations)));
+            }
+        }
+        Ok(broken)
+    }
+
+    /// Every violation of `holding` by the view of `path`.
+    fn live_violations(
+        &self,
+        view: &SnapshotView<'_>,
+        path: &NamespacePath,
+        holding: &Holding,
+    ) -> Result<Vec<Violation>, JudgeError> {
+        let layers = validated_layers(view, path)?;
+        let mut violations = holding.violations(ViewObject::new(self, view).of(layers.iter())?);
+        let room = MAX_VIOLATIONS.saturating_sub(violations.len());
+        let plain = plain_secrets::find(view, &layers, holding)?;
+        violations.extend(plain.iter().take(room).map(PlainSecret::violation));
+        Ok(violations)
+    }
+
+    /// A warning for each plain value in the view of `path` that is to be encrypted with `schema` as its own.
+    pub(crate) fn plain_secret_warnings(
+        &self,
+        view: &SnapshotView<'_>,
+        path: &NamespacePath,
+        schema: Option<&SchemaBinding>,
+    ) -> Result<Vec<Warning>, JudgeError> {
+        let lineage = with_schema(view, path, schema)?;
+        let owners: Vec<_> = schema_lineage(each(&lineage)).collect();
+        let plain = plain_secrets::find(view, &validated_layers(view, path)?, &self.holding(view, &owners)?)?;
+        Ok(plain.iter().map(PlainSecret::warning).collect())
     }
 
     /// Every schema that holds in `namespace` now.
@@ -71,18 +106,41 @@ impl Judge {
         self.state.read(|view| self.schemas_in(view, namespace))
     }
 
-    pub(super) fn schemas_in(&self, view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<Holding, JudgeError> {
+    pub(crate) fn schemas_in(&self, view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<Holding, JudgeError> {
         Ok(self.in_force(view, namespace)?.holding.clone())
     }
 
-    /// What the live values of `namespace` break of the schemas that hold; none where none does.
+    /// What the effective values of `namespace` break of the schemas that hold; none where none does.
     pub fn violations(&self, namespace: &NamespacePath) -> Result<Option<Vec<Violation>>, JudgeError> {
         self.state.read(|view| {
             let holding = self.schemas_in(view, namespace)?;
             if holding.is_empty() {
                 return Ok(None);
             }
-            Ok(Some(holding.violations(&self.whole(view, namespace)?)))
+            self.live_violations(view, namespace, &holding).map(Some)
         })
     }
+}
+
+/// The lineage of `path` if `schema` were its own.
+fn with_schema(
+    view: &SnapshotView<'_>,
+    path: &NamespacePath,
+    schema: Option<&SchemaBinding>,
+) -> Result<Vec<Arc<ConfigNamespace>>, Rejection> {
+    let mut lineage = lineage(view.namespaces(), path);
+    let own = lineage.first_mut().ok_or_else(|| Rejection::NamespaceNotFound {
+        namespace: path.to_string(),
+    })?;
+    Arc::make_mut(own).settings.governance.schema = schema.cloned();
+    Ok(lineage)
+}
+
+/// The namespaces whose values the schemas of `path` see, nearest first.
+fn validated_layers(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Vec<NamespacePath>, JudgeError> {
+    Ok(if validates_effective_views(view)? {
+        layers(view.namespaces(), path)
+    } else {
+        vec![path.clone()]
+    })
 }

@@ -1,19 +1,20 @@
 //! Validates what a publish request asks for: one key, or the combined result of a change set.
 
+use confman_core::effect::Edit;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::principal::Actor;
-use confman_core::proposal::{Review, ReviewRequest};
-use confman_core::publish_request::{KeyChange, KeyChangeRef, Operation, RequestSpec};
-use confman_core::schema::KeyRules;
+use confman_core::proposal::Review;
+use confman_core::publish_request::{KeyChangeRef, Operation, RequestSpec};
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
-use confman_schema::{Holding, NamespaceObject};
+use confman_schema::Holding;
 use confman_store::{ReadError, SnapshotView};
 
-use super::warnings::{changes_of, denies_warnings};
-use super::{Change, FEW_KEYS, Judge, JudgeError, change};
+use super::verdict::validates_effective_views;
+use super::violations::Purpose;
+use super::{Judge, JudgeError, may_read};
 
 impl Judge {
     /// The verdict on a request that is being submitted.
@@ -24,31 +25,14 @@ impl Judge {
         spec: &RequestSpec,
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, JudgeError> {
-        let count = spec.keys().count();
-        if self.in_force(view, namespace)?.holding.is_empty() && !denies_warnings(view, namespace) {
-            return Ok(None);
-        }
-        self.check_few(count)?;
-        let values = spec.changes().map(|asked| asked_for(view, namespace, asked));
-        let values = values.collect::<Result<Vec<_>, _>>()?;
-        let changes = spec
-            .keys()
-            .zip(&values)
-            .map(|(key, value)| change(namespace, key, value.as_ref()));
-        let changes: Vec<_> = changes.collect();
-        let mut verdict = self.judge_all(view, namespace, &changes)?;
-        self.add_warnings(view, (namespace, &changes), actor, &mut verdict)?;
-        Ok(verdict)
-    }
-
-    /// Adds the verdict on the request to a review that may publish it.
-    pub(super) fn judge_review(&self, view: &SnapshotView<'_>, review: &mut ReviewRequest) -> Result<(), JudgeError> {
-        let actor = match &review.review {
-            Review::Authenticated(review) => Some(&review.actor),
-            Review::Stamped(_) => None,
-        };
-        review.verdict = self.judge_request(view, &review.request_id, actor)?;
-        Ok(())
+        self.check_few(spec.change_refs().filter(|asked| asked.value.is_none()).count())?;
+        let stored = spec.change_refs().map(|asked| stored_value(view, namespace, &asked));
+        let stored = stored.collect::<Result<Vec<_>, _>>()?;
+        let values = spec.change_refs().zip(&stored).map(|(asked, stored)| {
+            let given = asked.value.filter(|_| asked.operation == Operation::Put);
+            (asked.key, given.or(stored.as_ref()))
+        });
+        self.judge_write(view, namespace, &Edit::Values(values.collect()), actor)
     }
 
     /// The verdict on publishing the request `id` now.
@@ -58,108 +42,63 @@ impl Judge {
         id: &RequestId,
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, JudgeError> {
-        let Some(request) = view.request(id)?.filter(|request| request.spec().is_some()) else {
+        let Some(request) = view.request(id)? else {
             return Ok(None);
         };
-        let changes = changes_of(&request);
-        let mut verdict = self.judge_all(view, &request.namespace, &changes)?;
-        self.add_warnings(view, (&request.namespace, &changes), actor, &mut verdict)?;
-        Ok(verdict)
+        let is_validated = request.spec().is_some() || validates_effective_views(view)?;
+        let namespace = view.namespace(&request.namespace)?.filter(|_| is_validated);
+        match namespace.and_then(|namespace| Edit::of_request(&request, &namespace)) {
+            Some(edit) => self.judge_write(view, &request.namespace, &edit, actor),
+            None => Ok(None),
+        }
     }
 
-    /// The verdict on restoring what the request `id` replaced. That is no new value for a deprecated or immutable key.
-    pub(super) fn judge_undo(&self, view: &SnapshotView<'_>, id: &RequestId) -> Result<Option<Verdict>, JudgeError> {
+    /// The verdict on restoring what the request `id` replaced.
+    pub(super) fn judge_undo(
+        &self,
+        view: &SnapshotView<'_>,
+        id: &RequestId,
+        actor: Option<&Actor>,
+    ) -> Result<Option<Verdict>, JudgeError> {
         let Some(request) = view.request(id)?.filter(|request| request.terms.undo_window.is_some()) else {
             return Ok(None);
         };
         self.check_few(request.effective_changes().count())?;
-        let namespace = &request.namespace;
-        let bases = request
-            .effective_changes()
-            .map(|asked| view.version(namespace, asked.key, asked.base_version));
-        let bases = bases.collect::<Result<Vec<_>, _>>()?;
-        let changes = request
-            .effective_changes()
-            .zip(&bases)
-            .map(|(asked, base)| change(namespace, asked.key, base.as_ref().and_then(|base| base.value.as_ref())));
-        let verdict = self.judge_all(view, namespace, &changes.collect::<Vec<_>>())?;
-        Ok(verdict.map(|mut verdict| {
-            // An undo is void once one of its keys has another version.
+        let replaced = request.replaced_values(view)?;
+        let edit = Edit::Values(replaced.iter().map(|(key, value)| (*key, value.as_ref())).collect());
+        let may_read = |path: &NamespacePath| may_read(view, actor, path);
+        let mut verdict = self.verdict(view, &request.namespace, &edit, Purpose::Undo, &may_read)?;
+        if let Some(verdict) = verdict.as_mut().filter(|verdict| verdict.views.is_none()) {
+            // An undo is void once one of its keys has another version. Before cluster version 3 it may change immutable keys.
             verdict.live_version = None;
-            verdict
-                .violations
-                .retain(|violation| !Holding::is_about_the_change(violation));
-            verdict
-        }))
-    }
-
-    fn check_few(&self, keys: usize) -> Result<(), JudgeError> {
-        if self.is_hurried && keys > FEW_KEYS {
-            return Err(JudgeError::TakesLong);
+            verdict.violations.retain(|it| !Holding::is_about_the_change(it));
         }
-        Ok(())
-    }
-
-    /// The verdict on the result of all `changes`; none where no schema holds.
-    fn judge_all(
-        &self,
-        view: &SnapshotView<'_>,
-        namespace: &NamespacePath,
-        changes: &[Change<'_>],
-    ) -> Result<Option<Verdict>, JudgeError> {
-        if let [only] = changes {
-            return self.judge(view, only);
-        }
-        let in_force = self.in_force(view, namespace)?;
-        let holding = &in_force.holding;
-        if holding.is_empty() {
-            return Ok(None);
-        }
-        self.check_few(changes.len())?;
-        // No live versions are noted: a set whose keys have moved is superseded before its verdict counts.
-        let (mut before, mut content_revision) = (NamespaceObject::default(), None);
-        if holding.is_property_only() {
-            for change in changes {
-                if let Some(value) = view.live(namespace, change.key)?.and_then(|live| live.value) {
-                    before.set(change.key, self.held(change, &value));
-                }
-            }
-        } else {
-            (before, content_revision) = (self.whole(view, namespace)?, Some(view.content_revision(namespace)?));
-        }
-        let new = |change: &Change<'_>| change.value.map(|value| self.held(change, value));
-        let after = before.after_all(changes.iter().map(|change| (change.key, new(change))));
-        self.check_quick(holding, &after)?;
-        self.check_quick(holding, &before)?;
-        let keys = || changes.iter().map(|change| change.key);
-        let rules = keys().map(|key| (key.clone(), holding.key_rules(key.as_str())));
-        Ok(Some(Verdict {
-            namespaces: in_force.revisions.clone(),
-            content_revision,
-            key_rules: rules.filter(|(_, rules)| *rules != KeyRules::default()).collect(),
-            violations: holding.judge_all(&before, &after, keys()),
-            ..Verdict::default()
-        }))
+        Ok(verdict)
     }
 }
 
-/// The value that a change would publish; none for a deletion, or where there is none.
-fn asked_for(
+/// The reviewer, if they are authenticated over HTTP.
+pub(super) const fn authenticated(review: &Review) -> Option<&Actor> {
+    match review {
+        Review::Authenticated(review) => Some(&review.actor),
+        Review::Stamped(_) => None,
+    }
+}
+
+/// The value of the draft or earlier version that a change would publish; none if it names none that exists.
+fn stored_value(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
-    asked: KeyChange,
+    asked: &KeyChangeRef<'_>,
 ) -> Result<Option<ConfigValue>, ReadError> {
     match asked.operation {
-        Operation::Put => match (asked.value, asked.draft) {
-            (Some(value), _) => Ok(Some(value)),
-            (None, Some(digest)) => {
-                let draft = view.draft(namespace, &asked.key)?;
-                Ok(draft.map(|draft| draft.value).filter(|value| value.digest() == digest))
-            }
-            (None, None) => Ok(None),
-        },
+        Operation::Put => {
+            let Some(digest) = asked.draft else { return Ok(None) };
+            let draft = view.draft(namespace, asked.key)?;
+            Ok(draft.map(|draft| draft.value).filter(|value| value.digest() == digest))
+        }
         Operation::Rollback => {
-            let version = view.version(namespace, &asked.key, asked.to_version.unwrap_or(0))?;
+            let version = view.version(namespace, asked.key, asked.to_version.unwrap_or(0))?;
             Ok(version.and_then(|version| version.value))
         }
         Operation::Delete | Operation::Govern => Ok(None),

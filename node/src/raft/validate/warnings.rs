@@ -1,12 +1,16 @@
 //! Finds the warnings about a change: for whoever reads its request, and for the verdict where the workflow denies them.
 
+mod advisory;
 mod rendering;
 
-use confman_core::access::Action;
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use confman_core::effect::{Edit, Effect, KeyEffect, Origin, inheriting_descendants, is_protected};
+use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::{each, effective_workflow, may};
-use confman_core::principal::Actor;
-use confman_core::publish_request::PublishRequest;
+use confman_core::namespace::effective_workflow;
+use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
@@ -15,9 +19,11 @@ use confman_formats::check_syntax;
 use confman_store::{ReadError, SnapshotView};
 
 pub use self::rendering::layout;
-use super::{Change, Judge, JudgeError, change};
-use crate::auth::access::{layers, lineage};
-use crate::secrets::Place;
+use super::{Judge, JudgeError};
+use crate::auth::access::lineage;
+
+/// Namespaces or outputs that a message names; it counts the others.
+const MAX_NAMED: usize = 3;
 
 /// Whether the reader of the warnings may read a namespace below that of the change.
 pub type MayRead<'a> = &'a dyn Fn(&NamespacePath) -> bool;
@@ -26,7 +32,7 @@ pub type MayRead<'a> = &'a dyn Fn(&NamespacePath) -> bool;
 struct Put<'a> {
     key: &'a ConfigKey,
     /// Opened, if it was sealed and this node has the key.
-    value: ConfigValue,
+    value: Cow<'a, ConfigValue>,
     /// True of a secret: no message may quote it, and no projection has it.
     is_hidden: bool,
 }
@@ -42,32 +48,99 @@ impl Judge {
         if request.state.is_final() {
             return Ok(Vec::new());
         }
-        self.warnings(view, &request.namespace, &changes_of(request), may_read)
+        let effect = request.effect(view, &lineage(view.namespaces(), &request.namespace))?;
+        self.warnings_of_effect(view, request, effect.as_ref(), may_read)
     }
 
-    /// Adds the warnings about `changes` to `verdict`, where the workflow denies them. `actor` gets the refusal, if over HTTP.
+    /// The same for an open request whose `effect` is known.
+    pub(crate) fn warnings_of_effect(
+        &self,
+        view: &SnapshotView<'_>,
+        request: &PublishRequest,
+        effect: Option<&Effect>,
+        may_read: MayRead<'_>,
+    ) -> Result<Vec<Warning>, ReadError> {
+        let mut warnings = Vec::new();
+        if let Some(effect) = effect {
+            warnings.extend(advisory::unprotected(
+                view,
+                effect,
+                request.required_approvals,
+                may_read,
+            )?);
+        }
+        let advisory = match (&request.subject, effect) {
+            (Subject::Key(_), Some(effect)) => {
+                let edit = Edit::Values(request.changes().map(|it| (it.key, it.value)).collect());
+                warnings.extend(self.warnings(view, &edit, effect, may_read)?);
+                self.advisory(view, request, &edit, effect, may_read)
+            }
+            (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
+                let schema = change.settings.governance.schema.as_ref();
+                self.plain_secret_warnings(view, &request.namespace, schema)
+            }
+            (Subject::Key(_) | Subject::Governance(_), _) => Ok(Vec::new()),
+        };
+        match advisory {
+            Ok(advisory) => warnings.extend(advisory),
+            Err(JudgeError::State(error)) => return Err(error),
+            // Too much to validate, which the decision will say.
+            Err(JudgeError::Refused(_) | JudgeError::Secret(_) | JudgeError::TakesLong) => {}
+        }
+        Ok(limited(warnings))
+    }
+
+    /// True if a direct write in `namespace` can reach a descendant without `protectInherited`. It reads only memory.
+    pub(crate) fn has_unprotected_descendant(&self, namespace: &NamespacePath) -> Result<bool, ReadError> {
+        self.state.read(|view| {
+            let (descendants, cluster) = (inheriting_descendants(view, namespace)?, view.cluster()?);
+            let mut lineages = descendants.iter().map(|it| lineage(view.namespaces(), &it.path));
+            Ok(cluster.is_some_and(|cluster| lineages.any(|lineage| !is_protected(&lineage, &cluster))))
+        })
+    }
+
+    /// The warning about a direct write of `edit` that bypasses the approvals or the freeze of such a descendant.
+    pub(crate) fn write_warning(
+        view: &SnapshotView<'_>,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        may_read: MayRead<'_>,
+    ) -> Result<Option<Warning>, ReadError> {
+        match Effect::of(view, &lineage(view.namespaces(), namespace), edit)? {
+            Some(effect) => advisory::unprotected(view, &effect, 0, may_read),
+            None => Ok(None),
+        }
+    }
+
+    /// Adds the warnings about `edit` to `verdict`, where the workflow denies them.
     pub(super) fn add_warnings(
         &self,
         view: &SnapshotView<'_>,
-        (namespace, changes): (&NamespacePath, &[Change<'_>]),
-        actor: Option<&Actor>,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        may_read: MayRead<'_>,
         verdict: &mut Option<Verdict>,
     ) -> Result<(), JudgeError> {
-        if !denies_warnings(view, namespace) {
+        let (Edit::Values(values), true) = (edit, denies_warnings(view, namespace)) else {
             return Ok(());
-        }
+        };
         if self.is_hurried {
             return Err(JudgeError::TakesLong);
         }
-        let may_read = |path: &NamespacePath| {
-            let lineage = lineage(view.namespaces(), path);
-            actor.is_some_and(|actor| may(each(&lineage), actor, Action::ReadPublished))
+        let Some(effect) = Effect::of(view, &lineage(view.namespaces(), namespace), edit)? else {
+            return Ok(());
         };
         let verdict = verdict.get_or_insert_default();
-        verdict.warnings = Some(self.warnings(view, namespace, changes, &may_read)?);
+        let mut warnings = self.warnings(view, edit, &effect, may_read)?;
+        if !super::validates_effective_views(view)? {
+            // Until then a deletion is not compared with the value that it reveals.
+            let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
+            warnings.retain(|warning| written.contains(&warning.key));
+        }
+        verdict.warnings = Some(limited(warnings));
         // A new key was compared with the names of the others, and any key with its live value.
-        for change in changes.iter().filter(|change| change.value.is_some()) {
-            match (view.live(namespace, change.key)?, changes) {
+        for (key, _) in edit.new_values() {
+            match (view.live_head(namespace, key)?, values.as_slice()) {
                 (None, _) => verdict.content_revision = Some(view.content_revision(namespace)?),
                 (Some(live), [_]) => verdict.live_version = Some(live.number),
                 (Some(_), _) => {}
@@ -76,64 +149,78 @@ impl Judge {
         Ok(())
     }
 
+    /// The warnings that `workflow.warnings: deny` refuses.
     fn warnings(
         &self,
         view: &SnapshotView<'_>,
-        namespace: &NamespacePath,
-        changes: &[Change<'_>],
+        edit: &Edit<'_>,
+        effect: &Effect,
         may_read: MayRead<'_>,
     ) -> Result<Vec<Warning>, ReadError> {
-        let (layers, in_force) = (
-            layers(view.namespaces(), namespace),
-            self.in_force(view, namespace).ok(),
-        );
+        let (Edit::Values(values), namespace) = (edit, effect.own().path()) else {
+            return Ok(Vec::new());
+        };
+        let in_force = self.in_force(view, namespace).ok();
         let (mut warnings, mut puts, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
-        for &Change { key, value, .. } in changes {
+        for &(key, value) in values {
+            let stored = |origin: Option<&Origin>| match origin {
+                Some(origin) => view.version(&origin.namespace, key, origin.version),
+                None => Ok(None),
+            };
+            let change = effect.own().key(key);
+            let before = stored(change.and_then(KeyEffect::before))?;
+            let rules = in_force.as_ref().map(|found| found.holding.key_rules(key.as_str()));
+            let is_secret = rules.is_none_or(|rules| rules.hidden()) || before.as_ref().is_some_and(Version::is_secret);
+            let old = before.as_ref().and_then(|it| Typed::stored(it, namespace));
             let Some(value) = value else {
+                let after = stored(change.and_then(KeyEffect::after))?;
+                let is_hidden = is_secret || after.as_ref().is_some_and(Version::is_secret);
+                let sides = old.zip(after.as_ref().and_then(|it| Typed::stored(it, namespace)));
+                warnings.extend(sides.and_then(|(old, new)| changed_type(key, old, new, is_hidden)));
                 deleted.push(key);
                 continue;
             };
-            let rules = in_force.as_ref().map(|found| found.holding.key_rules(key.as_str()));
             let put = Put {
                 key,
                 value: self.opened(namespace, key, value),
-                is_hidden: value.protection().is_some() || rules.is_none_or(|rules| rules.hidden()),
+                is_hidden: value.protection().is_some()
+                    || in_force
+                        .as_ref()
+                        .is_none_or(|it| it.holding.key_rules(key.as_str()).hidden()),
             };
-            if let Some(before) = view.effective_version(&layers, key)?
-                && let Some(old) = &before.value
-            {
-                let is_own = before.namespace == *namespace;
-                if is_own && is_same(&self.opened(namespace, key, old), &put.value) {
+            if let Some(old) = old {
+                if old.origin.is_none() && is_same(&self.opened(namespace, key, old.value), &put.value) {
                     continue;
                 }
-                let is_hidden = put.is_hidden || before.is_sensitive || old.protection().is_some();
-                let origin = (!is_own).then_some(&before.namespace);
-                warnings.extend(changed_type(&put, (old, origin), is_hidden));
+                let new = Typed {
+                    value: &put.value,
+                    origin: None,
+                };
+                warnings.extend(changed_type(key, old, new, is_secret || put.is_hidden));
             }
             warnings.extend(invalid_syntax(&put));
             puts.push(put);
         }
-        warnings.extend(rendering::warnings(view, namespace, (&puts, &deleted), may_read)?);
-        Ok(limited(warnings))
-    }
-
-    fn opened(&self, namespace: &NamespacePath, key: &ConfigKey, value: &ConfigValue) -> ConfigValue {
-        let opened = self.secrets.open(Place { namespace, key }, value);
-        opened.unwrap_or_else(|_| value.clone())
+        warnings.extend(rendering::warnings(view, effect, (&puts, &deleted), may_read)?);
+        Ok(warnings)
     }
 }
 
-pub(super) fn denies_warnings(view: &SnapshotView<'_>, namespace: &NamespacePath) -> bool {
+fn denies_warnings(view: &SnapshotView<'_>, namespace: &NamespacePath) -> bool {
     let namespaces = view.namespaces();
     let lineage = namespace.lineage().filter_map(|path| namespaces.get(path));
     effective_workflow(lineage.map(AsRef::as_ref)).denies_warnings()
 }
 
-pub(super) fn changes_of(request: &PublishRequest) -> Vec<Change<'_>> {
-    let changes = request.changes();
-    changes
-        .map(|asked| change(&request.namespace, asked.key, asked.value))
-        .collect()
+/// The first few distinct `names`, and how many more there are.
+fn listed(names: impl IntoIterator<Item = String>) -> String {
+    let mut seen = BTreeSet::new();
+    let mut distinct = names.into_iter().filter(|name| seen.insert(name.clone()));
+    let first = distinct.by_ref().take(MAX_NAMED).collect::<Vec<_>>().join(", ");
+    match distinct.count() {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
 }
 
 /// Unlike their digests, this does not depend on how the values are protected.
@@ -156,24 +243,41 @@ fn invalid_syntax(put: &Put<'_>) -> Option<Warning> {
     Some(Warning::new(Warning::INVALID_SYNTAX, put.key, message))
 }
 
-/// `origin` is the ancestor that the `old` value is inherited from.
-fn changed_type(
-    put: &Put<'_>,
-    (old, origin): (&ConfigValue, Option<&NamespacePath>),
-    is_hidden: bool,
-) -> Option<Warning> {
-    let name = |value: &ConfigValue| match value.canonical_bytes().first() {
+/// An effective value whose type is compared.
+#[derive(Clone, Copy)]
+struct Typed<'a> {
+    value: &'a ConfigValue,
+    /// The ancestor that it is inherited from.
+    origin: Option<&'a NamespacePath>,
+}
+
+impl<'a> Typed<'a> {
+    fn stored(version: &'a Version, seen_from: &NamespacePath) -> Option<Self> {
+        Some(Self {
+            value: version.value.as_ref()?,
+            origin: Some(&version.namespace).filter(|origin| *origin != seen_from),
+        })
+    }
+}
+
+fn changed_type(key: &ConfigKey, old: Typed<'_>, new: Typed<'_>, is_hidden: bool) -> Option<Warning> {
+    let name = |Typed { value, .. }: Typed<'_>| match value.canonical_bytes().first() {
         _ if is_hidden || value.value_type() != ValueType::Json => value.value_type().to_string(),
         Some(b'[') => "array".to_owned(),
         Some(_) | None => "object".to_owned(),
     };
-    let (was, becomes) = (name(old), name(&put.value));
-    let inherited = origin.map(|origin| format!(" (inherited from {origin})"));
+    let inherited = |side: Typed<'_>| {
+        side.origin
+            .map(|origin| format!(" (inherited from {origin})"))
+            .unwrap_or_default()
+    };
+    let (was, becomes) = (name(old), name(new));
     let message = format!(
-        "the type changes from {was}{} to {becomes}",
-        inherited.unwrap_or_default()
+        "the type changes from {was}{} to {becomes}{}",
+        inherited(old),
+        inherited(new)
     );
-    (was != becomes).then(|| Warning::new(Warning::TYPE_CHANGED, put.key, message))
+    (was != becomes).then(|| Warning::new(Warning::TYPE_CHANGED, key, message))
 }
 
 /// At most as many as are listed; the last one counts the rest.

@@ -10,13 +10,17 @@ use confman_core::ids::{LogPosition, NamespacePath, Timestamp};
 use confman_core::proposal::{Command, RecordDelivery};
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, DeliveryResult, WebhookTarget};
-use confman_store::{AuditPosition, AuditRange, Order, ReadError, StateReader, Take};
+use confman_store::{AuditPosition, AuditRange, Order, ReadError, SnapshotView, StateReader, Take};
 use tokio::sync::watch;
 
 use super::lanes::{Target, target_of};
 use super::payload::EventFacts;
+use crate::changes;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::raft::read::Reader;
+
+/// Most keys of a request whose values a message shows.
+const MAX_CHANGE_LINES: usize = 10;
 
 /// Why the outbox cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -141,7 +145,12 @@ impl Outbox {
     pub fn facts(&self, delivery: &Delivery) -> Result<EventFacts, OutboxError> {
         let cluster = self.state.cluster().ok_or(OutboxError::NoCluster)?;
         let audited = self.event(&delivery.event_id)?;
-        Ok(EventFacts::of(delivery.event, &audited, &cluster.cluster_id))
+        let mut facts = EventFacts::of(delivery.event, &audited, &cluster.cluster_id);
+        let target = self.target(delivery);
+        if target.is_some_and(|target| target.values.unwrap_or_else(|| cluster.has_version_3_defaults())) {
+            facts.changes = self.state.read(|view| change_lines(view, &audited))?;
+        }
+        Ok(facts)
     }
 
     fn event(&self, event_id: &str) -> Result<AuditEvent, OutboxError> {
@@ -176,6 +185,23 @@ impl Outbox {
         self.proposer.propose_here(command).await?;
         Ok(())
     }
+}
+
+/// The first changes of the request that `event` is about, if it is about one.
+fn change_lines(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<Vec<String>, ReadError> {
+    let request = event.workflow.as_ref().map(|it| view.request(&it.request_id));
+    let Some(request) = request.transpose()?.flatten() else {
+        return Ok(Vec::new());
+    };
+    let is_undo = request.undone.as_ref().is_some_and(|it| it.position == event.position);
+    let lines = request.effective_changes().take(MAX_CHANGE_LINES).map(|change| {
+        let mut result = changes::of_request(view, &request, &change, None)?;
+        if is_undo {
+            std::mem::swap(&mut result.before, &mut result.after);
+        }
+        Ok(format!("{}: {}", change.key, result.view(&request.namespace).summary))
+    });
+    lines.collect()
 }
 
 /// The place of an audit event by its id, `evt_INDEX_SEQ`.

@@ -1,4 +1,4 @@
-//! What a webhook says: facts about one event, never a value and never what a person wrote as a comment.
+//! What a webhook says: facts about one event, never a secret and never what a person wrote as a comment.
 
 mod generic;
 mod slack;
@@ -12,6 +12,7 @@ use confman_core::webhook::{WebhookEvent, WebhookFormat};
 
 /// Longest text of one fact in a message for people, in characters.
 const MAX_FACT_CHARS: usize = 256;
+const CHANGE: &str = "Change";
 const LINK_TEXT: &str = "Open the request";
 
 /// The facts of one event.
@@ -43,6 +44,8 @@ pub struct EventFacts {
     pub digest: Option<String>,
     /// Why Confman itself undid or ended a request.
     pub cause: Option<String>,
+    /// `KEY: OLD → NEW` for the first keys of a request, if the target takes values.
+    pub changes: Vec<String>,
 }
 
 impl EventFacts {
@@ -75,6 +78,7 @@ impl EventFacts {
                 .or(value_digest)
                 .map(|digest| digest.to_string()),
             cause: audited.comment.clone().filter(|_| is_automatic),
+            changes: Vec::new(),
         }
     }
 
@@ -129,7 +133,8 @@ impl EventFacts {
             ("Cluster", Some(self.cluster_id.as_str())),
         ];
         let given = facts.into_iter().filter_map(|(name, text)| Some((name, text?)));
-        given.map(|(name, text)| (name, plain(text))).collect()
+        let changes = self.changes.iter().map(|change| (CHANGE, change.as_str()));
+        given.chain(changes).map(|(name, text)| (name, plain(text))).collect()
     }
 }
 
@@ -183,6 +188,7 @@ mod tests {
             actor: actor.to_owned(),
             digest: Some("sha256:ab".to_owned()),
             cause: None,
+            changes: Vec::new(),
         }
     }
 

@@ -272,6 +272,7 @@ fn governing_commands() -> Vec<(&'static str, Command)> {
                 key: at,
                 meta: meta(),
                 expected: Precondition::Digest(digest(4)),
+                verdict: None,
             }),
         ),
         (

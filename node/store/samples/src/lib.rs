@@ -133,6 +133,7 @@ fn settings() -> NamespaceSettings {
                 warnings: None,
                 default_undo_window: None,
                 max_undo_window: None,
+                protect_inherited: None,
             }),
         },
     }
@@ -147,6 +148,7 @@ fn webhook() -> WebhookTarget {
         secret: SecretSource::parse("ops").expect("a name"),
         recursive: true,
         headers: WebhookHeaders::default(),
+        values: None,
     }
 }
 
@@ -178,6 +180,7 @@ fn spec() -> RequestSpec {
         draft: Some(digest(10)),
         more: Vec::new(),
         terms: Terms::default(),
+        expected_revision: None,
     }
 }
 
@@ -331,6 +334,7 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         terms: Terms::default(),
         is_held: false,
         undone: None,
+        inheritance: None,
     }
 }
 
@@ -442,6 +446,7 @@ fn verdict() -> Verdict {
         violations: Vec::new(),
         key_rules: std::collections::BTreeMap::new(),
         warnings: None,
+        views: None,
     }
 }
 
@@ -459,6 +464,7 @@ pub fn initialise(require_approval: bool) -> Command {
         stamp_key: Some(stamp_key()),
         identity: identity(),
         delegations: Delegations::default(),
+        initial_version: None,
     })
 }
 

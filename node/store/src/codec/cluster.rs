@@ -26,6 +26,7 @@ impl Record for ClusterRecord {
             governance_stamp,
             governance_request,
             identity_set_at,
+            initial_version,
         } = self;
         ClusterRecordBody {
             cluster_id: cluster_id.to_string(),
@@ -39,6 +40,7 @@ impl Record for ClusterRecord {
             governance_stamp: governance_stamp.map(digest_bytes),
             governance_request: governance_request.as_ref().map(ToString::to_string),
             identity_set_at: identity_set_at.map(Timestamp::as_millis),
+            initial_version: initial_version.map(u32::from),
         }
     }
 
@@ -62,6 +64,10 @@ impl Record for ClusterRecord {
             governance_stamp: optional_digest(body.governance_stamp.as_deref(), "cluster.governanceStamp")?,
             governance_request: optional_id(body.governance_request.as_deref(), "cluster.governanceRequest")?,
             identity_set_at: body.identity_set_at.map(time),
+            initial_version: parsed(
+                body.initial_version.map(u16::try_from).transpose(),
+                "cluster.initialVersion",
+            )?,
         })
     }
 

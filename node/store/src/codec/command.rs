@@ -26,6 +26,7 @@ impl From<&InitialiseCluster> for InitialiseClusterBody {
             stamp_key,
             identity,
             delegations,
+            initial_version,
         } = command;
         Self {
             cluster_id: cluster_id.to_string(),
@@ -37,6 +38,7 @@ impl From<&InitialiseCluster> for InitialiseClusterBody {
             identity: (*identity != Identity::default()).then(|| DocumentBody::of(identity)),
             delegations: (!delegations.is_empty()).then(|| DocumentBody::of(delegations)),
             history_retention: history_retention.map(Into::into),
+            initial_version: initial_version.map(u32::from),
         }
     }
 }
@@ -54,6 +56,10 @@ impl TryFrom<InitialiseClusterBody> for InitialiseCluster {
             stamp_key: body.stamp_key.map(Record::from_body).transpose()?,
             identity: read_optional(body.identity.as_ref(), "initialise.identity")?.unwrap_or_default(),
             delegations: read_optional(body.delegations.as_ref(), "initialise.delegations")?.unwrap_or_default(),
+            initial_version: super::field::parsed(
+                body.initial_version.map(u16::try_from).transpose(),
+                "initialise.initialVersion",
+            )?,
         })
     }
 }

@@ -45,6 +45,7 @@ impl From<Workflow> for WorkflowBody {
             warnings,
             default_undo_window,
             max_undo_window,
+            protect_inherited,
         } = workflow;
         Self {
             require_approval,
@@ -56,6 +57,7 @@ impl From<Workflow> for WorkflowBody {
             warnings: warnings.map(Tagged::tag),
             default_undo_window: default_undo_window.map(Period::as_secs),
             max_undo_window: max_undo_window.map(Period::as_secs),
+            protect_inherited,
         }
     }
 }
@@ -78,6 +80,7 @@ impl TryFrom<WorkflowBody> for Workflow {
             warnings: body.warnings.map(WarningMode::from_tag).transpose()?,
             default_undo_window: body.default_undo_window.map(Period::from_secs),
             max_undo_window: body.max_undo_window.map(Period::from_secs),
+            protect_inherited: body.protect_inherited,
         })
     }
 }

@@ -64,6 +64,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             draft,
             more,
             terms,
+            expected_revision,
         } = spec;
         Self {
             namespace_ref: namespace_ref.clone(),
@@ -77,6 +78,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             draft: draft.map(digest_bytes),
             more: more.iter().map(Into::into).collect(),
             terms: TermsBody::of(*terms),
+            expected_revision: *expected_revision,
         }
     }
 }
@@ -96,6 +98,7 @@ impl TryFrom<RequestSpecBody> for RequestSpec {
             draft: optional_digest(body.draft.as_deref(), "spec.draft")?,
             more: repeated(body.more)?,
             terms: TermsBody::read(body.terms),
+            expected_revision: body.expected_revision,
         })
     }
 }
@@ -257,6 +260,7 @@ impl Record for PublishRequest {
             terms,
             is_held,
             undone,
+            inheritance,
         } = self;
         let (spec, governance) = match subject {
             Subject::Key(spec) => (Some(spec.into()), None),
@@ -285,6 +289,7 @@ impl Record for PublishRequest {
             terms: TermsBody::of(*terms),
             is_held: *is_held,
             undone: undone.as_ref().map(DocumentBody::of),
+            inheritance: inheritance.as_ref().map(DocumentBody::of),
         }
     }
 
@@ -316,6 +321,7 @@ impl Record for PublishRequest {
             terms: TermsBody::read(body.terms),
             is_held: body.is_held,
             undone: read_optional(body.undone.as_ref(), "request.undone")?,
+            inheritance: read_optional(body.inheritance.as_ref(), "request.inheritance")?,
         })
     }
 }

@@ -18,6 +18,7 @@ impl From<&Verdict> for VerdictBody {
             violations,
             key_rules,
             warnings,
+            views,
         } = verdict;
         let holding = namespaces.iter().map(|(namespace, revision)| HoldingBody {
             namespace: namespace.to_string(),
@@ -32,6 +33,7 @@ impl From<&Verdict> for VerdictBody {
             key_rules: (!key_rules.is_empty()).then(|| DocumentBody::of(key_rules)),
             violations: violations.iter().map(DocumentBody::of).collect(),
             warnings: warnings.as_ref().map(DocumentBody::of),
+            views: views.as_ref().map(DocumentBody::of),
         }
     }
 }
@@ -49,6 +51,7 @@ impl TryFrom<VerdictBody> for Verdict {
             rules: read_optional(body.rules.as_ref(), "verdict.rules")?.unwrap_or_default(),
             key_rules: read_optional(body.key_rules.as_ref(), "verdict.keyRules")?.unwrap_or_default(),
             warnings: read_optional(body.warnings.as_ref(), "verdict.warnings")?,
+            views: read_optional(body.views.as_ref(), "verdict.views")?,
             violations: violations
                 .map(|violation| violation.read("verdict.violation"))
                 .collect::<Result<_, _>>()?,

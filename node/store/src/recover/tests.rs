@@ -58,6 +58,7 @@ async fn volume(folder: &Path) {
         governance_stamp: None,
         governance_request: None,
         identity_set_at: None,
+        initial_version: None,
     };
     write(&store, 5, vec![Change::PutCluster(record)]);
 }

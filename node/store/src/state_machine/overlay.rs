@@ -168,6 +168,9 @@ impl View<Overlay> {
             }
             Change::PutRequest(request) => return self.put_request(&request),
             Change::AppendAudit(event) => return self.append_audit(&event),
+            Change::ListInheritedEvent { namespace, index, seq } => {
+                self.put_marker(keys::audit_in_subtree(&namespace, index, seq));
+            }
             Change::DeleteVersion { namespace, key, number } => {
                 self.delete(keys::version(&namespace, &key, number));
             }

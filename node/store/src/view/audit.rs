@@ -58,6 +58,22 @@ impl SnapshotView<'_> {
         range: AuditRange,
         mut take: impl FnMut(&AuditEvent) -> Take,
     ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
+        self.audit_with_inherited(path, range, |event| {
+            if path.is_below(&event.resource.namespace) {
+                Take::PassOver
+            } else {
+                take(event)
+            }
+        })
+    }
+
+    /// As [`Self::audit_below`], with the events of ancestors that changed the effective values of `path`.
+    pub fn audit_with_inherited(
+        &self,
+        path: &NamespacePath,
+        range: AuditRange,
+        mut take: impl FnMut(&AuditEvent) -> Take,
+    ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
         let of_all = path.is_root();
         let prefix = if of_all {
             vec![keys::AUDIT_EVENTS]

@@ -6,11 +6,11 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use rocksdb::{DB, DBRawIteratorWithThreadMode};
 
-use super::listing::{Room, key_of};
+use super::listing::Room;
 use super::{SnapshotRows, SnapshotView};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
-use crate::view::rows::View;
+use crate::view::rows::{View, key_of};
 
 /// The live keys of one namespace, in order.
 struct OwnKeys<'v, 'r> {

@@ -7,7 +7,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::webhook::Delivery;
 
 use super::SnapshotView;
-use super::rows::{Rows as _, View};
+use super::rows::{Rows as _, View, key_of};
 use crate::codec::LiveRow;
 use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
@@ -168,26 +168,29 @@ impl SnapshotView<'_> {
         Ok(rows.len())
     }
 
-    /// The first `limit` keys of `namespace` that have a live value and begin with `prefix`.
-    pub fn live_keys(
-        &self,
-        namespace: &NamespacePath,
-        prefix: &str,
-        limit: usize,
-    ) -> Result<Vec<ConfigKey>, ReadError> {
-        let rows = self
-            .0
-            .keys(Family::State, &keys::live_prefix(namespace, prefix), limit)?;
-        rows.iter().map(|row_key| key_of(namespace, row_key)).collect()
-    }
-
     /// The keys of `namespace` that are deleted, among the first `limit` that are deleted or described.
     pub fn deleted_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, ReadError> {
+        self.described_keys(namespace, limit, |entry| entry.live.is_none())
+    }
+
+    /// The keys of `namespace` that are live and final.
+    pub fn final_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
+        self.described_keys(namespace, usize::MAX, |entry| {
+            entry.live.is_some() && entry.meta.is_final
+        })
+    }
+
+    fn described_keys(
+        &self,
+        namespace: &NamespacePath,
+        limit: usize,
+        is_wanted: impl Fn(&ConfigEntry) -> bool,
+    ) -> Result<Vec<ConfigKey>, ReadError> {
         let mut found = Vec::new();
         let scan = Scan::prefix(Family::State, keys::entries(namespace));
         self.scan(scan, &mut Room::for_items(limit), |row_key, bytes| {
             let entry: ConfigEntry = decode_row(row_key, bytes)?;
-            found.extend(entry.live.is_none().then_some(entry.key));
+            found.extend(is_wanted(&entry).then_some(entry.key));
             Ok(0)
         })?;
         Ok(found)
@@ -307,12 +310,4 @@ impl SnapshotView<'_> {
         )?;
         Ok(found)
     }
-}
-
-/// The config key at the end of the key of a live row.
-pub(super) fn key_of(namespace: &NamespacePath, row_key: &[u8]) -> Result<ConfigKey, ReadError> {
-    let prefix = keys::live_prefix(namespace, "").len();
-    let text = row_key.get(prefix..).and_then(|key| std::str::from_utf8(key).ok());
-    text.and_then(|text| ConfigKey::parse(text).ok())
-        .ok_or(ReadError::Missing { prefix: keys::LIVE })
 }

@@ -49,6 +49,14 @@ pub(crate) fn below<'m>(
         .filter(|(candidate, _)| candidate.is_below(path))
 }
 
+/// The config key at the end of the key of a live row.
+pub(super) fn key_of(namespace: &NamespacePath, row_key: &[u8]) -> Result<ConfigKey, ReadError> {
+    let prefix = keys::live_prefix(namespace, "").len();
+    let text = row_key.get(prefix..).and_then(|key| std::str::from_utf8(key).ok());
+    text.and_then(|text| ConfigKey::parse(text).ok())
+        .ok_or(ReadError::Missing { prefix: keys::LIVE })
+}
+
 /// The replicated state at one moment.
 pub struct View<R>(pub(crate) R);
 
@@ -57,6 +65,19 @@ impl<R: Rows> View<R> {
     pub fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, ReadError> {
         let row: Option<LiveRow> = self.0.record(Family::State, &keys::live(namespace, key))?;
         row.map(|row| self.version_of(namespace, key, row)).transpose()
+    }
+
+    /// The first `limit` keys of `namespace` that have a live value and begin with `prefix`.
+    pub fn live_keys(
+        &self,
+        namespace: &NamespacePath,
+        prefix: &str,
+        limit: usize,
+    ) -> Result<Vec<ConfigKey>, ReadError> {
+        let rows = self
+            .0
+            .keys(Family::State, &keys::live_prefix(namespace, prefix), limit)?;
+        rows.iter().map(|row_key| key_of(namespace, row_key)).collect()
     }
 
     pub(crate) fn version_of(
@@ -220,6 +241,10 @@ impl<R: Rows> StateView for View<R> {
                 version.map(Some).ok_or(ReadError::Missing { prefix: keys::VERSIONS })
             }
         }
+    }
+
+    fn list_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, ReadError> {
+        self.live_keys(namespace, "", limit)
     }
 
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, ReadError> {

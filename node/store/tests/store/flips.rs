@@ -80,6 +80,7 @@ fn command(index: u64) -> Command {
         stamp_key: None,
         identity: Identity::default(),
         delegations: Delegations::default(),
+        initial_version: None,
     })
 }
 

@@ -259,6 +259,7 @@ fn check_clusters(golden: &mut Golden) {
         governance_stamp: None,
         governance_request: None,
         identity_set_at: None,
+        initial_version: None,
     };
     golden.check("", &cluster);
     golden.check(

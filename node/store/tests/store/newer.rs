@@ -72,6 +72,7 @@ fn state_of_a_cluster_that_was_upgraded_is_not_read() {
         governance_stamp: None,
         governance_request: None,
         identity_set_at: None,
+        initial_version: None,
     };
     let read = |version| decode::<ClusterRecord>(encode(&record(version)).into());
     assert_eq!(read(SUPPORTED_CLUSTER_VERSION), Ok(record(SUPPORTED_CLUSTER_VERSION)));

@@ -162,6 +162,7 @@ fn submission() -> SubmitRequest {
         draft: None,
         more: Vec::new(),
         terms: crate::publish_request::Terms::default(),
+        expected_revision: None,
     };
     SubmitRequest {
         request_id: request().0,

@@ -1,10 +1,13 @@
 //! Creates and changes config namespaces, wherever that was asked for: what tightens holds at once, what loosens becomes
 //! a request that others decide.
 
+use std::sync::Arc;
+
 use crate::access::{Action, Role};
 use crate::apply::Accepted;
 use crate::apply::caller::Caller;
 use crate::apply::context::{Context, Lineage, Step, Stop, check_may, granting_groups, id_of_entry};
+use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::steps::{submitted, withdraw};
 use crate::audit::AuditAction;
@@ -18,9 +21,11 @@ use crate::principal::{Actor, Principal};
 use crate::publish_request::{GovernanceChange, PublishRequest, RequestState, SettingsChange, Subject, Terms};
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
 use crate::state::{Change, StateView};
+use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
 use super::base::content_digest;
+use super::initial_roles;
 use super::rules::{self, check_root_admins, check_workflow_fits, loosening, loosens};
 
 /// What a namespace is asked to be.
@@ -40,6 +45,18 @@ impl Wanted<'_> {
     fn stamp(&self) -> Option<Digest> {
         self.claim.map(|(_, stamp)| stamp_digest(stamp))
     }
+
+    /// The change to submit for approval. `asked_before` is what an earlier request asked for and was not granted.
+    fn change(&self, loosened: Vec<Loosening>, asked_before: &[Loosening]) -> SettingsChange {
+        SettingsChange {
+            settings: self.settings.clone(),
+            claim: self.claim(),
+            governance_stamp: self.stamp(),
+            stamped_at: self.claim.map(|(_, stamp)| stamp.statement.time),
+            loosens: Loosening::in_a_line(&loosened),
+            loosened: Loosening::attribute(loosened, asked_before, &self.caller.names()),
+        }
+    }
 }
 
 /// Creates a namespace below the nearest of `ancestors`.
@@ -55,7 +72,7 @@ pub(crate) fn create<V: StateView>(
     check_names_no_key(context, wanted.path)?;
     let governance = &wanted.settings.governance;
     check_workflow_fits(context, wanted.path, governance.workflow, ancestors)?;
-    if let Some(detail) = rules::looser_than_inherited(governance, ancestors) {
+    if let Some(detail) = rules::looser_than_inherited(governance, ancestors, context.cluster()?) {
         Err(loosening(format!(
             "{detail}; create it with the inherited settings, then request this change"
         )))?;
@@ -64,11 +81,7 @@ pub(crate) fn create<V: StateView>(
     let below = context.view.namespaces_below(wanted.path).map_err(Stop::Fault)?;
     check_children(context, wanted, actor, parent, &below)?;
     check_past(context, wanted, ancestors, &below)?;
-    let groups = granting_groups(actor, Action::Govern, ancestors);
-    let transition = Transition::new(AuditAction::NamespaceCreated, wanted.caller.principal(), wanted.path)
-        .by(wanted.caller, groups)
-        .change(rules::change(None, wanted.settings));
-    let namespace = ConfigNamespace {
+    let mut namespace = ConfigNamespace {
         path: wanted.path.clone(),
         claim: wanted.claim(),
         settings: wanted.settings.clone(),
@@ -80,10 +93,28 @@ pub(crate) fn create<V: StateView>(
         revision: context.at.index,
         governance_request: None,
     };
+    let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
+    let withheld = initial_roles::withheld(context, &lineage_of(&namespace))?;
+    if let Some(withheld) = &withheld {
+        // As when an object adopts a namespace: its claim and stamp take effect with the approval.
+        (namespace.claim, namespace.governance_stamp) = (None, None);
+        namespace.settings.governance.roles.clone_from(&withheld.granted);
+    }
+    let groups = granting_groups(actor, Action::Govern, ancestors);
+    let transition = Transition::new(AuditAction::NamespaceCreated, wanted.caller.principal(), wanted.path)
+        .by(wanted.caller, groups)
+        .change(rules::change(None, &namespace.settings));
     let mut journal = Journal::new(context);
     put(&mut journal, namespace.clone());
     journal.record(transition);
-    Ok(journal.accept(declared(&namespace)))
+    let Some(withheld) = withheld else {
+        return Ok(journal.accept(declared(&namespace)));
+    };
+    let loosened = loosens(context, &namespace, governance, ancestors)?;
+    let mut change = wanted.change(loosened, &[]);
+    change.loosens = format!("{}: {}", withheld.reason, change.loosens);
+    let change = GovernanceChange::Settings(change);
+    ask(context, journal, wanted.caller, &lineage_of(&namespace), change)
 }
 
 fn check_names_no_key<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> Step<(), V> {
@@ -182,16 +213,9 @@ pub(crate) fn update<V: StateView>(
     let mut journal = Journal::new(context);
     let last = present.governance_request.as_ref();
     let asked_before = replace_pending(context, &mut journal, last, wanted.caller)?;
-    let loosened = loosens(present, governance, ancestors, context.time);
+    let loosened = loosens(context, present, governance, ancestors)?;
     if !loosened.is_empty() {
-        let change = GovernanceChange::Settings(SettingsChange {
-            settings: wanted.settings.clone(),
-            claim: wanted.claim(),
-            governance_stamp: wanted.stamp(),
-            stamped_at: wanted.claim.map(|(_, stamp)| stamp.statement.time),
-            loosens: Loosening::in_a_line(&loosened),
-            loosened: Loosening::attribute(loosened, &asked_before, &wanted.caller.names()),
-        });
+        let change = GovernanceChange::Settings(wanted.change(loosened, &asked_before));
         return ask(context, journal, wanted.caller, lineage, change);
     }
     let groups = granting_groups(actor, Action::Govern, lineage);
@@ -243,10 +267,22 @@ pub(crate) fn put(journal: &mut Journal, namespace: ConfigNamespace) {
 /// Opens the request that decides about `change` of the first namespace of `lineage`.
 pub(crate) fn ask<V: StateView>(
     context: &Context<'_, V>,
+    journal: Journal,
+    caller: &Caller,
+    lineage: &Lineage,
+    change: GovernanceChange,
+) -> Step<Accepted, V> {
+    ask_with_verdict(context, journal, caller, lineage, change, None)
+}
+
+/// The same for a change that the leader has validated.
+pub(crate) fn ask_with_verdict<V: StateView>(
+    context: &Context<'_, V>,
     mut journal: Journal,
     caller: &Caller,
     lineage: &Lineage,
     change: GovernanceChange,
+    verdict: Option<&Verdict>,
 ) -> Step<Accepted, V> {
     let present = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     let id = id_of_entry(context)?;
@@ -289,10 +325,14 @@ pub(crate) fn ask<V: StateView>(
         terms: Terms::default(),
         is_held: false,
         undone: None,
+        inheritance: None,
     };
     let reason = request.reason().map(str::to_owned);
     let submitted = submitted(context, identity, caller, reason.as_deref());
     request.steps.push(submitted);
+    if let Some(effect) = effect_of_request(context, &request, lineage, verdict)? {
+        request.record_effect(&effect, context.cluster()?);
+    }
     let groups = granting_groups(&caller.actor, Action::Govern, lineage);
     let transition = Transition::new(AuditAction::RequestSubmitted, caller.principal(), &present.path);
     journal.record(

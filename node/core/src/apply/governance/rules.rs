@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::access::{Action, Role};
 use crate::apply::context::{Context, Lineage, Step, Stop, check_length, invalid};
 use crate::audit::AuditChange;
-use crate::cluster::ClusterGovernance;
+use crate::cluster::{ClusterGovernance, ClusterRecord};
 use crate::identity::Identity;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
@@ -269,6 +269,9 @@ fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Re
         if floor.rollback == Some(RollbackMode::Reviewed) && own.rollback == Some(RollbackMode::Instant) {
             return Err(below_floor("workflow.rollback", "reviewed", &ancestor.path));
         }
+        if floor.protect_inherited == Some(true) && own.protect_inherited == Some(false) {
+            return Err(below_floor("workflow.protectInherited", "true", &ancestor.path));
+        }
         if floor.denies_warnings() && own.warnings == Some(WarningMode::Warn) {
             return Err(below_floor("workflow.warnings", "deny", &ancestor.path));
         }
@@ -310,7 +313,12 @@ fn below_floor(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection 
 }
 
 /// Everything by which a change of `old` to `new` loosens governance. `ancestors` are those of the namespace.
-pub(crate) fn loosens(old: &ConfigNamespace, new: &Governance, ancestors: &Lineage, now: Timestamp) -> Vec<Loosening> {
+pub(crate) fn loosens<V: StateView>(
+    context: &Context<'_, V>,
+    old: &ConfigNamespace,
+    new: &Governance,
+    ancestors: &Lineage,
+) -> Result<Vec<Loosening>, Rejection> {
     let before = &old.settings.governance;
     let mut renewed = old.clone();
     renewed.settings.governance.workflow = new.workflow;
@@ -326,7 +334,7 @@ pub(crate) fn loosens(old: &ConfigNamespace, new: &Governance, ancestors: &Linea
         // Where nothing is said, whoever manages a namespace decides: an object that adopts this one, or one below.
         (Some(_), None) => Channels::BOTH,
     };
-    let workflow = looser_workflow(was, becomes).chain(opened_channels(were, are));
+    let workflow = looser_workflow(was, becomes, context.cluster()?).chain(opened_channels(were, are));
     let workflow = said_of("workflow", new.workflow.is_some(), workflow);
     let retention = looser_retention(
         effective_retention(lineage(old)),
@@ -339,11 +347,11 @@ pub(crate) fn loosens(old: &ConfigNamespace, new: &Governance, ancestors: &Linea
     );
     let roles = wider_roles(&before.roles, &new.roles).into_iter();
     let lines = roles.chain(inherits).chain(workflow).chain(retention);
-    lines
+    Ok(lines
         .map(Loosening::said)
         .chain(looser_schema(before.schema.as_ref(), new.schema.as_ref()))
-        .chain(lifted_freeze(before.freeze.as_ref(), new.freeze.as_ref(), now))
-        .collect()
+        .chain(lifted_freeze(before.freeze.as_ref(), new.freeze.as_ref(), context.time))
+        .collect())
 }
 
 fn lifted_freeze(before: Option<&Freeze>, after: Option<&Freeze>, now: Timestamp) -> Option<Loosening> {
@@ -365,7 +373,7 @@ fn said_of(field: &str, is_there: bool, lines: impl Iterator<Item = String>) -> 
 }
 
 /// How the workflow of a new namespace would be looser than what it would inherit; the floors are checked elsewhere.
-pub(crate) fn looser_than_inherited(new: &Governance, ancestors: &Lineage) -> Option<String> {
+pub(crate) fn looser_than_inherited(new: &Governance, ancestors: &Lineage, cluster: &ClusterRecord) -> Option<String> {
     let was = effective_workflow(each(ancestors));
     let becomes = new.workflow.map_or(was, |own| own.stricter(was));
     let opens = match (was.channels, becomes.channels) {
@@ -375,14 +383,14 @@ pub(crate) fn looser_than_inherited(new: &Governance, ancestors: &Lineage) -> Op
             .then(|| "workflow.channels opens more than where it is managed from".to_owned()),
         (Some(_) | None, None) => None,
     };
-    looser_workflow(was, becomes).next().or(opens).or_else(|| {
+    looser_workflow(was, becomes, cluster).next().or(opens).or_else(|| {
         new.workflow
             .filter(|own| own.rollback == Some(RollbackMode::Instant) && !was.rolls_back_at_once())
             .map(|_| "workflow.rollback becomes instant".to_owned())
     })
 }
 
-fn looser_workflow(was: Workflow, becomes: Workflow) -> impl Iterator<Item = String> {
+fn looser_workflow(was: Workflow, becomes: Workflow, cluster: &ClusterRecord) -> impl Iterator<Item = String> + use<> {
     let (from, to) = (was.min_approvers, becomes.min_approvers);
     let is_unreviewed = was.require_approval && !becomes.require_approval;
     let is_automatic = was.waits_for_publisher() && !becomes.waits_for_publisher();
@@ -403,6 +411,8 @@ fn looser_workflow(was: Workflow, becomes: Workflow) -> impl Iterator<Item = Str
         is_unsaid.then(|| "workflow.rollback may be instant below".to_owned()),
         (was.denies_warnings() && !becomes.denies_warnings()).then(|| "workflow.warnings becomes warn".to_owned()),
         (undo_window > was.longest_undo_window()).then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
+        (was.protects_inherited(cluster) && !becomes.protects_inherited(cluster))
+            .then(|| "workflow.protectInherited is turned off".to_owned()),
     ];
     looser.into_iter().flatten()
 }

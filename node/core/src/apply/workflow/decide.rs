@@ -1,15 +1,17 @@
 //! Whether enough people have agreed, by the policy and the roles of now, and whether what they agreed to still fits.
 
 use crate::apply::Accepted;
-use crate::apply::context::{Context, Lineage, Step, check_names_no_namespace};
+use crate::apply::context::{Context, Lineage, Step, Stop, check_names_no_namespace};
 use crate::apply::governance::base::content_digest;
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::steps::step;
 use crate::audit::AuditAction;
+use crate::effect::Effect;
+use crate::ids::NamespacePath;
 use crate::namespace::{each, effective_workflow};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::publish_request::{PublishRequest, RequestState, StepKind, Subject};
+use crate::publish_request::{PublishRequest, RequestSpec, RequestState, StepKind, Subject};
 use crate::reviewers::{Approvals, approvals};
 use crate::state::{Change, StateView};
 
@@ -28,7 +30,11 @@ pub(crate) fn decide<V: StateView>(
     context: &Context<'_, V>,
     request: &mut PublishRequest,
     lineage: &Lineage,
+    effect: Option<&Effect>,
 ) -> Step<Decided, V> {
+    if let Some(effect) = effect {
+        request.raise_requirements(effect, context.cluster()?);
+    }
     let approvals = approvals(request, lineage, &context.cluster()?.identity);
     request.required_approvals = approvals.required;
     let waits_for_publisher = match request.subject {
@@ -46,22 +52,61 @@ pub(crate) fn enough_approvers<V: StateView>(
     context: &Context<'_, V>,
     request: &mut PublishRequest,
     lineage: &Lineage,
+    effect: Option<&Effect>,
 ) -> Step<Vec<Principal>, V> {
-    let approvals = decide(context, request, lineage)?.approvals;
+    let approvals = decide(context, request, lineage, effect)?.approvals;
     if !approvals.are_enough() {
         Err(Rejection::NotEnoughApprovals {
             counted: u8::try_from(approvals.approvers.len()).unwrap_or(u8::MAX),
             required: approvals.required,
+            needs_admin: !approvals.has_all_sides,
         })?;
     }
     Ok(approvals.approvers)
 }
 
-/// Why the request does not fit any more; none while its base is what it was.
-pub(crate) fn check_base<V: StateView>(context: &Context<'_, V>, request: &PublishRequest) -> Step<Option<String>, V> {
+/// Why the request does not fit any more; none while its base and the values that it reveals are what they were.
+pub(crate) fn check_base<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    effect: Option<&Effect>,
+) -> Step<Option<String>, V> {
+    let moved = check_own_base(context, request)?;
+    Ok(moved.or_else(|| effect.and_then(|effect| outdated_reveal(request, effect))))
+}
+
+fn outdated_reveal(request: &PublishRequest, effect: &Effect) -> Option<String> {
+    if let Some(key) = request.outdated_reveals(effect).next() {
+        return Some(format!(
+            "deleting {key} would now reveal another inherited value than at submission"
+        ));
+    }
+    let revealed = request.inheritance.as_ref()?.revealed?;
+    (revealed != effect.revealed_digest())
+        .then(|| "the values that it would reveal have changed since submission".to_owned())
+}
+
+/// Why the namespace is not at the content revision that `spec` expects; none if it is, or if none is expected.
+pub(crate) fn moved_revision<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+    spec: &RequestSpec,
+) -> Step<Option<Rejection>, V> {
+    let Some(expected) = spec.expected_revision else {
+        return Ok(None);
+    };
+    let actual = context.view.content_revision(namespace).map_err(Stop::Fault)?;
+    Ok((actual != expected).then(|| Rejection::RevisionMismatch {
+        what: format!("the content of {namespace}"),
+        actual,
+        expected,
+    }))
+}
+
+fn check_own_base<V: StateView>(context: &Context<'_, V>, request: &PublishRequest) -> Step<Option<String>, V> {
     let base = request.base_version;
     match &request.subject {
-        Subject::Key(_) => {
+        Subject::Key(spec) => {
             for change in request.changes() {
                 let (key, base) = (change.key, change.base_version);
                 check_names_no_namespace(context, &request.namespace, key)?;
@@ -77,7 +122,8 @@ pub(crate) fn check_base<V: StateView>(context: &Context<'_, V>, request: &Publi
                     )));
                 }
             }
-            Ok(None)
+            let moved = moved_revision(context, &request.namespace, spec)?;
+            Ok(moved.map(|_| "the request is about the whole namespace, and other keys have changed since".to_owned()))
         }
         Subject::Governance(change) => {
             let namespace = context.namespace(&request.namespace)?;

@@ -6,14 +6,15 @@ use crate::apply::context::{Context, Lineage, Step, granting_groups, invalid};
 use crate::apply::governance::enact::{self, Enacted};
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::steps::step;
-use crate::apply::validation::{Judged, check, check_protected, rules_of};
+use crate::apply::validation::{Judged, check, check_governance, check_protected, rules_of};
 use crate::audit::{AuditAction, AuditChange};
+use crate::effect::Effect;
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{
     GovernanceChange, Operation, PublishRequest, RequestState, Step as RequestStep, StepKind, Subject,
 };
-use crate::state::StateView;
+use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
@@ -66,6 +67,7 @@ pub(crate) struct GoingLive<'a> {
     pub(crate) publisher: Publisher<'a>,
     pub(crate) approvers: Vec<Principal>,
     pub(crate) verdict: Option<&'a Verdict>,
+    pub(crate) effect: Option<&'a Effect>,
 }
 
 /// Carries the request out.
@@ -91,10 +93,15 @@ fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, g
         publisher,
         approvers,
         verdict,
+        effect,
     } = going;
     let namespace = &request.namespace;
     check_key_count(lineage, request.effective_changes().count())?;
-    check(context, &Judged::of_request(context, request, lineage)?, verdict)?;
+    check(
+        context,
+        &Judged::of_request(context, request, lineage, effect)?,
+        verdict,
+    )?;
     let (mut versions, mut changes) = (Vec::new(), Vec::new());
     for change in request.changes() {
         let (key, rules) = (change.key, rules_of(verdict, change.key));
@@ -125,6 +132,14 @@ fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, g
     for (index, (version, is_sensitive)) in versions.into_iter().enumerate() {
         request.set_published(index, version, is_sensitive);
     }
+    if let Some(effect) = effect {
+        // What an undo may reveal again is what applications read until now.
+        request
+            .inheritance
+            .get_or_insert_default()
+            .inherited
+            .clone_from(effect.inherited());
+    }
     request.state = RequestState::Published;
     request.steps.push(publisher.step(context));
     journal.put_all(applied_spec(request));
@@ -132,6 +147,7 @@ fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, g
     for ((position, requested), change) in (1..).zip(request.effective_changes()).zip(changes) {
         journal.record(transition.clone().of_change(&requested, position).change(change));
     }
+    journal.list_for_descendants(effect);
     journal.tell(context, lineage, told(request.operation()))
 }
 
@@ -153,8 +169,10 @@ fn enact<V: StateView>(
         lineage,
         publisher,
         approvers: _,
-        verdict: _,
+        verdict,
+        effect,
     } = going;
+    check_governance(context, effect, verdict)?;
     let namespace = lineage.first().ok_or_else(|| not_there(request))?;
     let enacted = match change {
         GovernanceChange::Settings(change) => {
@@ -172,6 +190,14 @@ fn enact<V: StateView>(
     let Enacted { action, change } = enacted;
     let transition = publisher.transition(action, request, lineage);
     journal.record(transition.change(change));
+    journal.list_for_descendants(effect);
+    if effect.is_some_and(|effect| effect.own().changes().next().is_some()) {
+        // As after a write: a restore or an undo that was made for the earlier values must notice.
+        journal.put(Change::PutContentRevision {
+            path: namespace.path.clone(),
+            revision: context.at.index,
+        });
+    }
     Ok(())
 }
 

@@ -6,11 +6,13 @@ use crate::access::Action;
 use crate::apply::Accepted;
 use crate::apply::caller::Caller;
 use crate::apply::context::{Context, Lineage, Step, Stop, granting_groups, invalid, live_digest, retained};
+use crate::apply::inheritance::effect_of;
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::steps::{step, submitted};
 use crate::apply::validation::{Judged, check, check_protected, rules_of};
 use crate::audit::AuditAction;
 use crate::digest::Digest;
+use crate::effect::{self, Edit, Effect};
 use crate::entry::{Version, VersionHead};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::{each, effective_workflow};
@@ -26,6 +28,7 @@ use crate::value::ConfigValue;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
+use super::decide::moved_revision;
 use super::publish::check_not_final;
 use super::spec::check_key_count;
 use super::terms::{self, check_terms};
@@ -91,11 +94,15 @@ pub(crate) fn open<V: StateView>(context: &Context<'_, V>, opening: Opening<'_>)
     }
     let beginning = beginning(context, &opening, &keys)?;
     // Otherwise nothing goes live, so the verdict need not be up to date; what it hides stays hidden.
-    if let Beginning::Pending = beginning {
-        validate(context, &opening, &keys)?;
-    }
+    let effect = match beginning {
+        Beginning::Pending => validate(context, &opening, &keys)?,
+        Beginning::AlreadyPublished | Beginning::AlreadyApplied(_) => None,
+    };
     let by = (opening.caller, opening.lineage);
-    let request = build(context, opening, (keys, contributors), &beginning)?;
+    let mut request = build(context, opening, (keys, contributors), &beginning)?;
+    if let Some(effect) = &effect {
+        request.record_effect(effect, context.cluster()?);
+    }
     write(context, by, request)
 }
 
@@ -171,6 +178,8 @@ fn changed(keys: &[Proposed]) -> impl Iterator<Item = &Proposed> {
 }
 
 fn beginning<V: StateView>(context: &Context<'_, V>, opening: &Opening<'_>, keys: &[Proposed]) -> Step<Beginning, V> {
+    let cluster_version = context.cluster()?.version;
+    let check_expected_version = |key| check_expected_version(key, cluster_version);
     if opening.object.is_none() {
         keys.iter().try_for_each(check_expected_version)?;
     }
@@ -188,6 +197,9 @@ fn beginning<V: StateView>(context: &Context<'_, V>, opening: &Opening<'_>, keys
             })?;
         }
         check_expected_version(key)?;
+    }
+    if let Some(mismatch) = moved_revision(context, opening.namespace, opening.spec)? {
+        Err(mismatch)?;
     }
     Ok(Beginning::Pending)
 }
@@ -207,10 +219,13 @@ fn applied_before<V: StateView>(context: &Context<'_, V>, opening: &Opening<'_>)
     Ok(earlier.filter(|earlier| earlier.namespace == *opening.namespace))
 }
 
-fn check_expected_version(key: &Proposed) -> Result<(), Rejection> {
+/// A deleted key is at version 0. From cluster version 3 on it is also at the version of its deletion, which unlike 0 does not
+/// come back after another write and deletion.
+fn check_expected_version(key: &Proposed, cluster_version: u16) -> Result<(), Rejection> {
     let live = key.live_version();
+    let is_last = |expected| cluster_version >= effect::CLUSTER_VERSION && expected == key.state.base_version;
     match key.change.expected_version {
-        Some(expected) if expected != live => Err(Rejection::VersionMismatch {
+        Some(expected) if expected != live && !is_last(expected) => Err(Rejection::VersionMismatch {
             key: key.change.key.clone(),
             live,
             expected,
@@ -219,17 +234,24 @@ fn check_expected_version(key: &Proposed) -> Result<(), Rejection> {
     }
 }
 
-fn validate<V: StateView>(context: &Context<'_, V>, opening: &Opening<'_>, keys: &[Proposed]) -> Step<(), V> {
+fn validate<V: StateView>(
+    context: &Context<'_, V>,
+    opening: &Opening<'_>,
+    keys: &[Proposed],
+) -> Step<Option<Effect>, V> {
     check_key_count(opening.lineage, changed(keys).count())?;
     check_terms(
         terms::in_force(opening.spec.terms, opening.lineage),
         opening.lineage,
         context.time,
     )?;
+    let edit = Edit::Values(keys.iter().map(|key| (&key.change.key, key.value())).collect());
+    let effect = effect_of(context, opening.lineage, &edit, opening.verdict)?;
     let judged = Judged {
         namespace: opening.namespace,
         lineage: opening.lineage,
         live: keys.first().map_or(0, Proposed::live_version),
+        effect: effect.as_ref(),
     };
     check(context, &judged, opening.verdict)?;
     for (key, value) in changed(keys).filter_map(|key| Some((&key.change.key, key.value()?))) {
@@ -240,7 +262,7 @@ fn validate<V: StateView>(context: &Context<'_, V>, opening: &Opening<'_>, keys:
         }
         is_plain?;
     }
-    Ok(())
+    Ok(effect)
 }
 
 fn build<V: StateView>(
@@ -291,6 +313,7 @@ fn build<V: StateView>(
         terms: terms::in_force(spec.terms, lineage),
         is_held: false,
         undone: None,
+        inheritance: None,
     };
     request.set_key_states(states);
     request.digest = request.digest_of_changes(&cluster.cluster_id);

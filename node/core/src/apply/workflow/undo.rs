@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use crate::apply::Accepted;
 use crate::apply::caller::Caller;
 use crate::apply::context::{Context, Lineage, Step, Stop, check_names_no_namespace, retained};
+use crate::apply::inheritance::{effect_of, final_override, name};
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::validation::{Judged, check_protected, check_schemas, rules, rules_of};
 use crate::audit::{AuditAction, AuditChange};
+use crate::effect::{self, Edit, Effect};
 use crate::namespace::{each, effective_workflow, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
@@ -17,6 +19,8 @@ use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
 use super::publish::{NewVersion, check_not_final, publish};
+
+const INSTEAD: &str = "submit a revert for review instead";
 
 /// An undo by somebody who is entitled to it.
 pub(crate) struct Undo<'a> {
@@ -38,7 +42,6 @@ pub(crate) fn check_available<V: StateView>(
     request: &PublishRequest,
     lineage: &Lineage,
 ) -> Step<(), V> {
-    const INSTEAD: &str = "submit a revert for review instead";
     if let Some(undone) = &request.undone {
         Err(unavailable(format!("{} undid it at {}", undone.by, undone.at)))?;
     }
@@ -46,6 +49,13 @@ pub(crate) fn check_available<V: StateView>(
         Err(unavailable(format!(
             "it is {} and has published no value",
             request.state
+        )))?;
+    }
+    let is_recreated = lineage.first().is_some_and(|namespace| request.predates(namespace));
+    if is_recreated && context.cluster()?.version >= effect::CLUSTER_VERSION {
+        let namespace = &request.namespace;
+        Err(unavailable(format!(
+            "its undo window ended when {namespace} was deleted; {INSTEAD}"
         )))?;
     }
     // The stricter policy applies, as it does to approvals.
@@ -66,6 +76,47 @@ pub(crate) fn check_available<V: StateView>(
     Ok(())
 }
 
+/// The effect of undoing `request`. Refuses one that its reviewers did not approve: other namespaces have changed since.
+pub(crate) fn check_effect<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+    caller: Option<&Caller>,
+    verdict: Option<&Verdict>,
+) -> Step<Option<Effect>, V> {
+    let bases = request.replaced_values(context.view).map_err(Stop::Fault)?;
+    let edit = Edit::Values(bases.iter().map(|(key, value)| (*key, value.as_ref())).collect());
+    let Some(effect) = effect_of(context, lineage, &edit, verdict)? else {
+        return Ok(None);
+    };
+    let refuse = |cause: String| Err(unavailable(format!("{cause}; {INSTEAD}")));
+    let mut deleted = bases.iter().filter(|(_, value)| value.is_none());
+    if let Some((key, _)) = deleted.find(|(key, _)| request.inherits_other_value(key, &effect)) {
+        refuse(format!(
+            "{key} would inherit another value than the one that the request replaced"
+        ))?;
+    }
+    final_override(&effect, caller).map_or(Ok(()), refuse)?;
+    let cluster = context.cluster()?;
+    let required = request.approvals_for(&effect, cluster);
+    if required > request.required_approvals {
+        let strictest = effect.protected(cluster).max_by_key(|view| view.required_approvals());
+        let name = strictest.map(|view| name(view, caller)).unwrap_or_default();
+        refuse(format!(
+            "it would change the values of {name}, which requires more approvals than the request got"
+        ))?;
+    }
+    for view in effect.protected(cluster) {
+        if request.undo_until(view.workflow().longest_undo_window()) <= Some(context.time) {
+            let name = name(view, caller);
+            refuse(format!(
+                "it would change the values of {name}, whose workflow.maxUndoWindow has passed"
+            ))?;
+        }
+    }
+    Ok(Some(effect))
+}
+
 /// Restores every key in this one log entry, or none. A freeze does not stop it, and neither do warnings.
 pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> Step<Accepted, V> {
     let (request, lineage) = (&undo.request, undo.lineage);
@@ -77,9 +128,13 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> St
         return Ok(Accepted::unchanged(Outcome::Request(Box::new(undo.request))));
     }
     check_available(context, request, lineage)?;
-    let is_exact = restores_a_whole_state(context, request, lineage)?;
-    let judged = Judged::of_request(context, request, lineage)?;
-    if is_exact {
+    let caller = undo.by.as_ref().map(|(caller, _)| *caller);
+    let effect = check_effect(context, request, lineage, caller, undo.verdict)?;
+    let effect = effect.as_ref();
+    let is_exact = restores_a_whole_state(context, request, lineage, effect)?;
+    let views = undo.verdict.and_then(|verdict| verdict.views.as_ref());
+    let judged = Judged::of_request(context, request, lineage, effect)?;
+    if is_exact && !views.is_some_and(|views| views.changes_immutable) {
         rules(context, &judged, undo.verdict)?;
     } else {
         check_schemas(context, &judged, undo.verdict)?;
@@ -90,10 +145,13 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> St
     }
     let transition = transition.of_request(request).comment(undo.comment);
     let mut journal = Journal::new(context);
+    // Until cluster version 3, an exact undo could store a secret in plain text.
+    let allows_plain = is_exact && effect.is_none();
     for (position, requested) in (1..).zip(request.effective_changes()) {
-        let change = restore(context, &mut journal, &undo, (&requested, &by), is_exact)?;
+        let change = restore(context, &mut journal, &undo, (&requested, &by), allows_plain)?;
         journal.record(transition.clone().of_change(&requested, position).change(change));
     }
+    journal.list_for_descendants(effect);
     journal.tell(context, lineage, WebhookEvent::RolledBack)?;
     let request = Box::new(PublishRequest {
         undone: Some(Box::new(Undone {
@@ -108,16 +166,28 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> St
     Ok(journal.accept(Outcome::Request(request)))
 }
 
-/// True if neither the namespace's values nor its schemas have changed since `request` was published. The undo then returns
-/// to the very state that reviewers compared the request with, even if that lacked a required key.
+/// True if no value or schema of a changed view has changed since `request` was published. The undo then returns to the very
+/// state that reviewers compared the request with, even if that lacked a required key.
 fn restores_a_whole_state<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
     lineage: &Lineage,
+    effect: Option<&Effect>,
 ) -> Step<bool, V> {
     let published = request.steps.last().map_or(0, |step| step.position.index);
-    let last_change = context.view.content_revision(&request.namespace).map_err(Stop::Fault)?;
-    Ok(last_change == published && schema_lineage(each(lineage)).all(|namespace| namespace.revision < published))
+    let mut providers = BTreeSet::from([&request.namespace]);
+    let mut last_schema = schema_lineage(each(lineage)).map(|owner| owner.revision).max();
+    let views = effect.into_iter().flat_map(Effect::views);
+    for view in views.filter(|view| view.changes().next().is_some() && view.schema_owners().next().is_some()) {
+        providers.extend(view.layers().map(|layer| &layer.path));
+        last_schema = last_schema.max(view.schema_owners().map(|owner| owner.revision).max());
+    }
+    for path in providers {
+        if context.view.content_revision(path).map_err(Stop::Fault)? > published {
+            return Ok(false);
+        }
+    }
+    Ok(last_schema < Some(published))
 }
 
 /// Publishes the base version of one key again. Retention keeps it, since it is the one before the last.
@@ -126,7 +196,7 @@ fn restore<V: StateView>(
     journal: &mut Journal,
     undo: &Undo<'_>,
     (requested, by): (&RequestedChange<'_>, &Principal),
-    is_exact: bool,
+    allows_plain: bool,
 ) -> Step<AuditChange, V> {
     let (namespace, key) = (&undo.request.namespace, requested.key);
     let (value, was_sensitive) = match requested.base_version {
@@ -137,7 +207,7 @@ fn restore<V: StateView>(
     if let Some(value) = &value {
         check_names_no_namespace(context, namespace, key)?;
         check_not_final(context, undo.lineage, key)?;
-        if !is_exact {
+        if !allows_plain {
             check_protected(&rules, key, value)?;
         }
     }

@@ -176,6 +176,7 @@ impl Step<'_> {
                 };
                 Precondition::Digest(Digest::of_canonical(&before))
             }),
+            verdict: None,
         })
     }
 
@@ -274,6 +275,7 @@ impl Step<'_> {
             violations: (0..self.number("violations").unwrap_or(0)).map(violation).collect(),
             key_rules: std::collections::BTreeMap::new(),
             warnings: self.number("warned").map(|count| (0..count).map(warning).collect()),
+            views: None,
         })
     }
 }

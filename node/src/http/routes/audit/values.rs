@@ -8,13 +8,13 @@ use confman_api::history::is_hidden;
 use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_core::audit::{AuditAction, AuditEvent};
+use confman_core::effect::inheriting_descendants;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use confman_schema::Holding;
 use confman_store::{AuditPosition, Page, SnapshotView};
 use serde_json::value::RawValue;
 
-use crate::auth::access::layers;
 use crate::http::App;
 use crate::http::extract::call::storage_problem;
 use crate::raft::validate::Judge;
@@ -126,15 +126,10 @@ fn masking_schemas(
     validator: &Judge,
     namespace: &NamespacePath,
 ) -> Result<Vec<Holding>, Problem> {
-    let namespaces = view.namespaces();
-    let descendants = namespaces
-        .range(namespace.clone()..)
-        .take_while(|(path, _)| path.as_str().starts_with(namespace.as_str()))
-        .filter(|(path, found)| path.is_below(namespace) && found.settings.governance.schema.is_some())
-        .map(|(path, _)| path)
-        .filter(|path| layers(namespaces, path).contains(namespace));
+    let descendants = inheriting_descendants(view, namespace).map_err(|error| storage_problem(&error))?;
+    let owners = descendants.iter().filter(|it| it.settings.governance.schema.is_some());
     std::iter::once(namespace)
-        .chain(descendants)
+        .chain(owners.map(|owner| &owner.path))
         .map(|path| validator.schemas(path).map_err(|error| storage_problem(&error)))
         .collect()
 }

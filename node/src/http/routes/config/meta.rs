@@ -59,6 +59,7 @@ pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Bod
             key: target.key.clone(),
             meta: described.clone(),
             expected,
+            verdict: None,
         });
         match write::propose(app, incoming.clone(), command).await {
             Ok(accepted) if matches!(accepted.outcome, Outcome::EntryDescribed) => {

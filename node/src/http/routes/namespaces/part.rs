@@ -69,7 +69,8 @@ pub(super) fn show(app: &App, part: Part, namespace: &ConfigNamespace) -> Result
     match part {
         Part::Whole => {
             let lineage = lineage(&app.reader.state().namespaces(), &namespace.path);
-            reply::json(&NamespaceView::within(namespace, &lineage, now()))
+            let cluster = app.reader.state().cluster();
+            reply::json(&NamespaceView::within(namespace, &lineage, now()).in_cluster(cluster.as_deref()))
         }
         Part::Roles => reply::json(&RolesView {
             roles: governance.roles.clone(),

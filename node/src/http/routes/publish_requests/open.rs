@@ -33,10 +33,15 @@ pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
     body::expect_json(call.headers())?;
     let (asked, is_list) = parse(&body::to_utf8(call.headers(), bytes.clone())?)?;
     let incoming = write::begin(app, call, Body::from(bytes), Action::Submit, &asked.namespace).await?;
+    let mut expected_revision = asked.expected_revision;
     let changes = match (asked.changes, &asked.reverts, asked.restore_to) {
         (Some(changes), None, None) => changes_of(app, &asked.namespace, changes, is_list).await?,
         (None, Some(id), None) => restore::reverting(app, &asked.namespace, id).await?,
-        (None, None, Some(time)) => restore::restoring(app, &asked.namespace, time).await?,
+        (None, None, Some(time)) => {
+            let restore = restore::restoring(app, &asked.namespace, time).await?;
+            expected_revision = expected_revision.or(restore.revision);
+            restore.changes
+        }
         (Some(_) | None, _, _) => return Err(invalid_changes("give exactly one of changes, reverts and restoreTo")),
     };
     check_count(changes.len())?;
@@ -51,6 +56,7 @@ pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
                 auto_undo: asked.auto_undo,
                 publish_at: asked.publish_at,
             },
+            expected_revision,
             ..spec.ok_or_else(|| invalid_changes("changes is empty"))?
         },
         namespace: asked.namespace,

@@ -6,9 +6,11 @@ use std::ops::Bound;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::audit::AuditEvent;
+use confman_core::effect;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{KeyChange, RequestState};
+use confman_core::state::StateView as _;
 use confman_store::{AuditRange, Order, ReadError, SnapshotView, Take};
 
 use crate::http::App;
@@ -29,22 +31,48 @@ pub(super) async fn reverting(app: &App, namespace: &NamespacePath, id: &Request
     let request = request.filter(|request| request.namespace == *namespace);
     let request =
         request.ok_or_else(|| Problem::from_rejection(Rejection::RequestNotFound { request_id: id.clone() }))?;
-    let changes: Vec<KeyChange> = request.inverse().collect();
+    let mut changes: Vec<KeyChange> = request.inverse().collect();
     if request.state != RequestState::Published || changes.is_empty() {
         return Err(nothing_to_do(
             "reverts",
             format!("publish request {id} has not published any value"),
         ));
     }
-    Ok(changes)
+    let names_deletions = app.reader.state().cluster_version() >= effect::CLUSTER_VERSION;
+    let moved = app.list(move |view| {
+        let published = request.effective_changes().map(|it| (it.key, it.published_version));
+        let published: BTreeMap<_, _> = published.collect();
+        for change in &mut changes {
+            let published = published.get(&change.key).copied().flatten();
+            let last = view
+                .entry(&request.namespace, &change.key)?
+                .map(|entry| entry.last_version);
+            // The log refuses any other later version by `expectedVersion`. To that, every deletion is version 0.
+            if change.expected_version == Some(0) && last != published {
+                return Ok(Err((change.key.clone(), last.unwrap_or(0))));
+            }
+            if names_deletions {
+                change.expected_version = published;
+            }
+        }
+        Ok(Ok(changes))
+    });
+    moved.await?.map_err(|(key, last)| {
+        let detail =
+            format!("{key} has changed since publish request {id}, to version {last}; submit the values that you want");
+        Problem::new(ProblemType::Conflict, detail).field("reverts")
+    })
+}
+
+/// What returns a namespace to an earlier time.
+pub(super) struct Restore {
+    pub(super) changes: Vec<KeyChange>,
+    /// The content revision that they were computed from; none before cluster version 3.
+    pub(super) revision: Option<u64>,
 }
 
 /// The changes that give the keys of `namespace` the values that they had at `time`.
-pub(super) async fn restoring(
-    app: &App,
-    namespace: &NamespacePath,
-    time: Timestamp,
-) -> Result<Vec<KeyChange>, Problem> {
+pub(super) async fn restoring(app: &App, namespace: &NamespacePath, time: Timestamp) -> Result<Restore, Problem> {
     app.caught_up().await?;
     let path = namespace.clone();
     match app.list(move |view| changes_since(view, &path, time)).await? {
@@ -53,11 +81,11 @@ pub(super) async fn restoring(
             let problem = Problem::new(ProblemType::InvalidBody, detail).field("restoreTo");
             Err(problem.limit(limits::RESTORE_WALK.text()))
         }
-        Some(changes) if changes.is_empty() => Err(nothing_to_do(
+        Some(restore) if restore.changes.is_empty() => Err(nothing_to_do(
             "restoreTo",
             format!("{namespace} already has the values of {time}"),
         )),
-        Some(changes) => Ok(changes),
+        Some(restore) => Ok(restore),
     }
 }
 
@@ -66,7 +94,7 @@ fn changes_since(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
     time: Timestamp,
-) -> Result<Option<Vec<KeyChange>>, ReadError> {
+) -> Result<Option<Restore>, ReadError> {
     let range = AuditRange {
         from: Bound::Unbounded,
         to: Bound::Unbounded,
@@ -100,5 +128,7 @@ fn changes_since(
             changes.push(KeyChange::restoring(key, version.unwrap_or(0), live));
         }
     }
-    Ok(Some(changes))
+    let is_supported = view.cluster()?.is_some_and(|it| it.version >= effect::CLUSTER_VERSION);
+    let revision = is_supported.then(|| view.content_revision(namespace)).transpose()?;
+    Ok(Some(Restore { changes, revision }))
 }

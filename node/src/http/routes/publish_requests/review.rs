@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use confman_api::diff::{DiffEntryView, DiffView};
-use confman_api::history::is_hidden;
 use confman_api::publish_request::{ReviewView, WaitingView};
 use confman_core::cluster::{ClusterGovernance, ClusterRecord};
 use confman_core::diff::diff;
+use confman_core::effect::{Effect, FROZEN_DESCENDANT};
 use confman_core::hold::Hold;
 use confman_core::identity::Identity;
 use confman_core::json::pointer_token;
@@ -18,10 +18,17 @@ use confman_store::{ReadError, SnapshotView};
 use serde::Serialize;
 
 use crate::auth::access::lineage;
+use crate::changes::{self, KeyResult};
+use crate::raft::validate::MayRead;
 use crate::time::now;
 
-/// What a reviewer needs to know of `request` at the moment of `view`.
-pub(super) fn of(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<ReviewView, ReadError> {
+/// What a reviewer needs to know of `request` at the moment of `view`. An open one that can alter a view has an `effect`.
+pub(super) fn of(
+    view: &SnapshotView<'_>,
+    request: &PublishRequest,
+    effect: Option<&Effect>,
+    may_read: MayRead<'_>,
+) -> Result<ReviewView, ReadError> {
     let lineage = lineage(view.namespaces(), &request.namespace);
     let cluster = view.cluster()?;
     let unknown = Identity::default();
@@ -45,12 +52,29 @@ pub(super) fn of(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Re
             }
         }
     }
+    for key in effect.into_iter().flat_map(|effect| request.outdated_reveals(effect)) {
+        if !outdated_keys.contains(key) {
+            outdated_keys.push(key.clone());
+        }
+    }
+    let results = request
+        .effective_changes()
+        .map(|change| changes::of_request(view, request, &change, effect));
+    let results = results.collect::<Result<Vec<_>, _>>()?;
+    let inherited = results.iter().filter(|it| it.involves_inheritance(&request.namespace));
     let diff = match &request.subject {
-        Subject::Key(_) => of_keys(view, request)?,
+        Subject::Key(_) => of_keys(request, &results),
         Subject::Governance(change) => of_governance(view, request, change, cluster.as_deref())?,
     };
     let may_wait = request.spec().is_some() && !request.state.is_final();
     let hold = Hold::of(request.terms.publish_at, &lineage, now()).filter(|_| may_wait);
+    let frozen_below = effect
+        .zip(cluster.as_deref())
+        .and_then(|(effect, cluster)| frozen(request, effect, cluster, may_read));
+    let waiting = match hold {
+        Some(Hold::Frozen(..)) => hold.map(WaitingView::of),
+        Some(Hold::Scheduled(_)) | None => frozen_below.or(hold.map(WaitingView::of)),
+    };
     Ok(ReviewView {
         diff,
         last_version,
@@ -59,32 +83,49 @@ pub(super) fn of(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Re
         eligible_approvers,
         outdated_keys,
         impact: None,
-        waiting: hold.map(WaitingView::of),
+        effective: inherited.map(|it| it.view(&request.namespace)).collect(),
+        needs_admin: request.needs_admin(),
+        waiting,
         refusals: None,
     })
 }
 
-/// What it changes of the versions it was made against; none once one of them is gone. The diff of a change set is that of the
-/// namespace as one object.
-fn of_keys(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Option<DiffView>, ReadError> {
+/// The freeze of a protected namespace that the request would wait for.
+fn frozen(
+    request: &PublishRequest,
+    effect: &Effect,
+    cluster: &ClusterRecord,
+    may_read: MayRead<'_>,
+) -> Option<WaitingView> {
+    let (view, hold) = effect.freeze(cluster, request.terms.publish_at.unwrap_or_default().max(now()))?;
+    let waiting = WaitingView::of(hold);
+    Some(if *view.path() == request.namespace || may_read(view.path()) {
+        waiting
+    } else {
+        WaitingView {
+            message: FROZEN_DESCENDANT.to_owned(),
+            until: None,
+            ..waiting
+        }
+    })
+}
+
+/// What it changes of the effective values it was made against; none once one of them is gone. The diff of a change set is that
+/// of the namespace as one object.
+fn of_keys(request: &PublishRequest, results: &[KeyResult<'_>]) -> Option<DiffView> {
     let mut all = DiffView {
         entries: Vec::new(),
         truncated: false,
         masked: false,
     };
-    for change in request.effective_changes() {
-        let base = match change.base_version {
-            0 => None,
-            number => match view.version(&request.namespace, change.key, number)? {
-                None => return Ok(None),
-                base => base,
-            },
-        };
-        let masked = change.is_hidden() || base.as_ref().is_some_and(is_hidden);
-        let before = base.as_ref().and_then(|base| base.value.as_ref());
-        let of_key = DiffView::of(diff(before, change.value, masked), masked);
+    for change in results {
+        if !change.is_complete() {
+            return None;
+        }
+        let [before, after] = [&change.before, &change.after].map(|side| side.as_ref()?.value.as_ref());
+        let of_key = DiffView::of(diff(before, after, change.is_secret()), change.is_secret());
         if !request.is_set() {
-            return Ok(Some(of_key));
+            return Some(of_key);
         }
         all.truncated |= of_key.truncated;
         let token = pointer_token(change.key.as_str());
@@ -94,7 +135,7 @@ fn of_keys(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Option<D
                 ..entry
             }));
     }
-    Ok(Some(all))
+    Some(all)
 }
 
 /// What it changes of the governance in force; none once it is decided.

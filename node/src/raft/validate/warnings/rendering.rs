@@ -2,24 +2,20 @@
 //!
 //! Only what the change brings about counts: a key whose name is a problem already can still be updated.
 
+use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::limits;
 use confman_api::projection::{ProjectionFormat, formats_label};
+use confman_core::effect::{Effect, KeyEffect, Origin, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
-use confman_core::state::StateView as _;
 use confman_core::warning::Warning;
 use confman_formats::write::dotenv::Dialect;
 use confman_formats::write::{Layout, RenderError};
 use confman_store::{ReadError, SnapshotView};
 
-use super::{MayRead, Put};
-use crate::auth::access::layers;
-
-/// Outputs that a message names; it counts the others.
-const MAX_NAMED: usize = 3;
+use super::{MayRead, Put, listed};
 
 /// How a projection names its keys; none if it can render every key.
 pub fn layout(format: ProjectionFormat) -> Option<Layout> {
@@ -34,7 +30,7 @@ pub fn layout(format: ProjectionFormat) -> Option<Layout> {
 
 /// One way in which a namespace is read.
 struct Output<'a> {
-    namespace: &'a NamespacePath,
+    view: &'a ViewEffect,
     /// None for the dotenv view over HTTP, which every namespace has.
     projection: Option<ProjectionFormat>,
     layout: Layout,
@@ -46,10 +42,22 @@ struct Output<'a> {
 }
 
 impl Output<'_> {
+    /// True if it gets the new value of `put`.
+    fn reaches(&self, put: &Put<'_>) -> bool {
+        let after = self.view.key(put.key).and_then(KeyEffect::after);
+        !(put.is_hidden && self.projection.is_some()) && (self.nearer.is_empty() || after.is_some_and(Origin::is_new))
+    }
+
+    /// True if it does not have the key of `put` yet.
+    fn lacks(&self, put: &Put<'_>) -> bool {
+        let before = self.view.key(put.key).and_then(KeyEffect::before);
+        !before.is_some_and(|origin| self.layers.contains(&origin.namespace))
+    }
+
     fn name(&self) -> String {
         match (self.projection, self.is_readable) {
-            (None, true) => format!("the dotenv view of {}", self.namespace),
-            (Some(format), true) => format!("the {format} projection of {}", self.namespace),
+            (None, true) => format!("the dotenv view of {}", self.view.path()),
+            (Some(format), true) => format!("the {format} projection of {}", self.view.path()),
             (None, false) => "the dotenv view of a namespace below".to_owned(),
             (Some(_), false) => "a projection of a namespace below".to_owned(),
         }
@@ -74,10 +82,11 @@ struct Search<'a, 'v> {
 
 pub(super) fn warnings(
     view: &SnapshotView<'_>,
-    namespace: &NamespacePath,
+    effect: &Effect,
     (puts, deleted): (&[Put<'_>], &[&ConfigKey]),
     may_read: MayRead<'_>,
 ) -> Result<Vec<Warning>, ReadError> {
+    let namespace = effect.own().path();
     let mut search = Search {
         view,
         namespace,
@@ -93,18 +102,14 @@ pub(super) fn warnings(
             search.added.entry(letters(put.key)).or_default().push(put);
         }
     }
-    let namespaces = view.namespaces();
-    let is_reached = |found: &&ConfigNamespace| found.path == *namespace || found.path.is_below(namespace);
-    for reader in namespaces.values().map(AsRef::as_ref).filter(is_reached) {
-        let layers = layers(namespaces, &reader.path);
-        let Some(depth) = layers.iter().position(|layer| layer == namespace) else {
-            continue;
-        };
-        let is_readable = depth == 0 || may_read(&reader.path);
-        for (projection, layout, is_effective) in outputs(reader) {
+    for reader in effect.views() {
+        let layers: Vec<_> = reader.layers().map(|layer| layer.path.clone()).collect();
+        let depth = layers.len() - effect.own().layers().len();
+        let is_readable = depth == 0 || may_read(reader.path());
+        for (projection, layout, is_effective) in reader.layers().take(1).flat_map(outputs) {
             if is_effective || depth == 0 {
                 search.check(&Output {
-                    namespace: &reader.path,
+                    view: reader,
                     projection,
                     layout,
                     layers: if is_effective { &layers } else { &layers[..1] },
@@ -116,7 +121,13 @@ pub(super) fn warnings(
     }
     let found = search.found.into_iter();
     Ok(found
-        .map(|((key, problem), outputs)| warning(key, &problem, &outputs))
+        .map(|((key, problem), outputs)| {
+            Warning::new(
+                Warning::NOT_RENDERABLE,
+                key,
+                format!("{problem}. This affects {}", listed(outputs)),
+            )
+        })
         .collect())
 }
 
@@ -129,17 +140,6 @@ fn outputs(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<Projecti
         formats.filter_map(move |format| Some((Some(format), layout(format)?, is_effective)))
     });
     projections.chain([(None, Layout::Dotenv(Dialect::Sh), true)])
-}
-
-fn warning(key: &ConfigKey, problem: &str, outputs: &[String]) -> Warning {
-    let mut seen = BTreeSet::new();
-    let mut distinct = outputs.iter().map(String::as_str).filter(|name| seen.insert(*name));
-    let named = distinct.by_ref().take(MAX_NAMED).collect::<Vec<_>>().join(", ");
-    let message = match distinct.count() {
-        0 => format!("{problem}. This affects {named}"),
-        more => format!("{problem}. This affects {named} and {more} more"),
-    };
-    Warning::new(Warning::NOT_RENDERABLE, key, message)
 }
 
 /// The ASCII letters and digits of `key`. Keys can only collide if these are the same.
@@ -160,8 +160,8 @@ impl<'a> Search<'a, '_> {
         // The view of the namespace itself says all that those below would, but for collisions with their own keys.
         let is_repeat = output.projection.is_none() && !output.nearer.is_empty();
         if !is_repeat {
-            self.check_invalid(output)?;
-            self.check_among_added(output)?;
+            self.check_invalid(output);
+            self.check_among_added(output);
         }
         for layer in if is_repeat { output.nearer } else { output.layers } {
             for other in self.similar_in(layer)? {
@@ -171,7 +171,7 @@ impl<'a> Search<'a, '_> {
         Ok(())
     }
 
-    fn check_invalid(&mut self, output: &Output<'_>) -> Result<(), ReadError> {
+    fn check_invalid(&mut self, output: &Output<'_>) {
         let layout = output.layout;
         let invalid = self.invalid.entry(layout).or_insert_with(|| {
             let added = self.added.values().flatten();
@@ -182,14 +182,13 @@ impl<'a> Search<'a, '_> {
         });
         for (put, error) in invalid.clone() {
             let is_of_value = matches!(error, RenderError::ZeroByte { .. } | RenderError::InvalidValue { .. });
-            if self.reaches(output, put)? && (is_of_value || self.is_new(output, put)?) {
+            if output.reaches(put) && (is_of_value || output.lacks(put)) {
                 self.note(output, put, error.to_string());
             }
         }
-        Ok(())
     }
 
-    fn check_among_added(&mut self, output: &Output<'_>) -> Result<(), ReadError> {
+    fn check_among_added(&mut self, output: &Output<'_>) {
         let alike: Vec<_> = self
             .added
             .values()
@@ -200,14 +199,13 @@ impl<'a> Search<'a, '_> {
         let mut by_name = BTreeMap::new();
         for put in alike {
             if let Ok(name) = output.layout.name(put.key)
-                && self.reaches(output, put)?
-                && self.is_new(output, put)?
+                && output.reaches(put)
+                && output.lacks(put)
                 && let Some(other) = by_name.insert(name.clone(), put.key)
             {
                 self.note(output, put, collision(put.key.min(other), put.key.max(other), &name));
             }
         }
-        Ok(())
     }
 
     /// Checks the added keys against `other`, a key of `layer`.
@@ -225,7 +223,7 @@ impl<'a> Search<'a, '_> {
         }
         for put in self.added.get(&letters(other)).cloned().unwrap_or_default() {
             let collides = output.layout.name(put.key).is_ok_and(|own| own == name);
-            if collides && self.reaches(output, put)? && self.is_new(output, put)? {
+            if collides && output.reaches(put) && output.lacks(put) {
                 let problem = if output.is_readable || !output.nearer.contains(layer) {
                     collision(other, put.key, &name)
                 } else {
@@ -251,32 +249,6 @@ impl<'a> Search<'a, '_> {
         let is_deleted = |key: &ConfigKey| layer == self.namespace && self.deleted.contains(&key);
         keys.retain(|key| self.added.contains_key(&letters(key)) && !is_deleted(key));
         Ok(unknown.insert(keys).clone())
-    }
-
-    /// True if `output` gets the new value of `put`.
-    fn reaches(&self, output: &Output<'_>, put: &Put<'_>) -> Result<bool, ReadError> {
-        if put.is_hidden && output.projection.is_some() {
-            return Ok(false);
-        }
-        let is_final = || -> Result<bool, ReadError> {
-            let entry = self.view.entry(self.namespace, put.key)?;
-            Ok(entry.is_some_and(|entry| entry.meta.is_final))
-        };
-        Ok(!self.is_live_in(output.nearer, put.key)? || is_final()?)
-    }
-
-    /// True if `output` does not have the key of `put` yet.
-    fn is_new(&self, output: &Output<'_>, put: &Put<'_>) -> Result<bool, ReadError> {
-        Ok(!self.is_live_in(output.layers, put.key)?)
-    }
-
-    fn is_live_in(&self, layers: &[NamespacePath], key: &ConfigKey) -> Result<bool, ReadError> {
-        for layer in layers {
-            if self.view.live(layer, key)?.is_some() {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 
     fn note(&mut self, output: &Output<'_>, put: &Put<'a>, problem: String) {

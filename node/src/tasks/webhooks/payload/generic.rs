@@ -19,6 +19,7 @@ pub(super) fn body(facts: &EventFacts) -> Value {
         actor,
         digest,
         cause,
+        changes,
     } = facts;
     let data = [
         ("eventId", Some(json!(event_id))),
@@ -32,6 +33,7 @@ pub(super) fn body(facts: &EventFacts) -> Value {
         ("actor", Some(json!(actor))),
         ("digest", digest.as_ref().map(|digest| json!(digest))),
         ("cause", cause.as_ref().map(|cause| json!(cause))),
+        ("changes", (!changes.is_empty()).then(|| json!(changes))),
     ];
     let data = data
         .into_iter()

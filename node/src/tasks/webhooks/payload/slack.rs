@@ -5,15 +5,18 @@
 
 use serde_json::{Value, json};
 
-use super::{EventFacts, LINK_TEXT};
+use super::{CHANGE, EventFacts, LINK_TEXT};
 
 pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
     let lines = facts.lines();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
-    let fields: Vec<_> = lines
+    // A section has at most ten fields, so changes get one of their own.
+    let (changes, fields): (Vec<_>, Vec<_>) = lines.iter().partition(|(name, _)| *name == CHANGE);
+    let fields: Vec<_> = fields
         .iter()
         .map(|(name, text)| plain(format!("{name}: {text}")))
         .collect();
+    let changes: Vec<_> = changes.iter().map(|(_, text)| text.as_str()).collect();
     let place = lines
         .iter()
         .filter(|(name, _)| matches!(*name, "Namespace" | "Key" | "By"));
@@ -22,6 +25,9 @@ pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
         json!({"type": "header", "text": plain(facts.title().to_owned())}),
         json!({"type": "section", "fields": fields}),
     ];
+    if !changes.is_empty() {
+        blocks.push(json!({"type": "section", "text": plain(changes.join("\n"))}));
+    }
     // A link, since a button would need an app that answers interactions.
     let link = link.map(|link| json!({"type": "mrkdwn", "text": format!("<{link}|{LINK_TEXT}>")}));
     blocks.extend(link.map(|text| json!({"type": "section", "text": text})));

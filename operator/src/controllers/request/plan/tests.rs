@@ -84,6 +84,7 @@ fn known(state: RequestState, steps: &[(StepKind, &str)]) -> View {
         resubmits: None,
         is_sensitive: false,
         waits_for_publisher: false,
+        inheritance: None,
     });
     let request = request.expect("a view");
     let review = ReviewView {
@@ -99,6 +100,8 @@ fn known(state: RequestState, steps: &[(StepKind, &str)]) -> View {
         outdated_keys: Vec::new(),
         impact: None,
         refusals: None,
+        effective: Vec::new(),
+        needs_admin: false,
     };
     View::Known(Box::new(PublishRequestView {
         review: Some(review),

@@ -60,6 +60,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &Initialise
         governance_stamp: None,
         governance_request: None,
         identity_set_at: None,
+        initial_version: command.initial_version,
     }));
     let root = root(context, command);
     let change = rules::change(None, &root.settings);

@@ -4,8 +4,10 @@ use crate::access::Action;
 use crate::apply::Accepted;
 use crate::apply::caller::check_channel;
 use crate::apply::context::{Context, Step, check_may, live_digest};
+use crate::apply::inheritance::{check_needs_no_review, effect_of_write};
 use crate::apply::validation::{Judged, check};
 use crate::apply::workflow::publish::NewVersion;
+use crate::effect::Edit;
 use crate::outcome::Rejection;
 use crate::proposal::DeleteEntry;
 use crate::state::StateView;
@@ -24,10 +26,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
         namespace: command.namespace.clone(),
         key: command.key.clone(),
     })?;
+    let edit = Edit::value(&command.key, None);
+    let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
+    check_needs_no_review(context, effect.as_ref(), &caller)?;
     let judged = Judged {
         namespace: &command.namespace,
         lineage: &lineage,
         live: live.number,
+        effect: effect.as_ref(),
     };
     let rules = check(context, &judged, command.verdict.as_ref())?;
     let new = NewVersion {
@@ -40,5 +46,5 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
         approvers: Vec::new(),
         is_sensitive: rules.hidden(),
     };
-    write(context, (&caller, &lineage), new, (Some(&live), WrittenBy::HAND))
+    write(context, (&caller, &judged), new, (Some(&live), WrittenBy::HAND))
 }

@@ -2,13 +2,15 @@
 
 use crate::access::Action;
 use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, Stop, check_length, check_may, granting_groups, invalid};
+use crate::apply::context::{Context, Lineage, Step, Stop, check_length, check_may, granting_groups, invalid};
 use crate::apply::governance::{change, enact};
+use crate::apply::inheritance::effect_of;
 use crate::apply::journal::{Journal, Transition};
+use crate::apply::validation::check_governance;
 use crate::audit::AuditAction;
 use crate::digest::Digest;
+use crate::effect::{Edit, Effect};
 use crate::entry::{ConfigEntry, EntryMeta};
-use crate::namespace::{each, inherited};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::DescribeEntry;
 use crate::publish_request::GovernanceChange;
@@ -32,12 +34,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEn
     }
     enact::check_pins(context, &entry, &command.meta)?;
     let mut journal = Journal::new(context);
-    if loosens(context, &entry, &command.meta)? {
+    let effect = effect(context, command, &entry, &lineage)?;
+    if loosens(&entry.meta, &command.meta, effect.as_ref()) {
         let change = GovernanceChange::Entry {
             key: command.key.clone(),
             meta: command.meta.clone(),
         };
-        return change::ask(context, journal, &caller, &lineage, change);
+        return change::ask_with_verdict(context, journal, &caller, &lineage, change, command.verdict.as_ref());
     }
     let change = enact::describe(context, &mut journal, entry, &command.meta);
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
@@ -46,24 +49,34 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEn
     Ok(journal.accept(Outcome::EntryDescribed))
 }
 
-fn loosens<V: StateView>(context: &Context<'_, V>, entry: &ConfigEntry, meta: &EntryMeta) -> Step<bool, V> {
-    let before = &entry.meta;
-    let lets_go = (before.is_final && !meta.is_final) || !before.pins.is_subset(&meta.pins);
-    Ok(lets_go || (meta.is_final && !before.is_final && is_replaced_below(context, entry)?))
+/// What a change of `final` does to other namespaces; none if `final` stays.
+fn effect<V: StateView>(
+    context: &Context<'_, V>,
+    command: &DescribeEntry,
+    entry: &ConfigEntry,
+    lineage: &Lineage,
+) -> Step<Option<Effect>, V> {
+    if entry.meta.is_final == command.meta.is_final {
+        return Ok(None);
+    }
+    let (edit, verdict) = (
+        Edit::Final(&command.key, command.meta.is_final),
+        command.verdict.as_ref(),
+    );
+    match effect_of(context, lineage, &edit, verdict)? {
+        Some(effect) => {
+            check_governance(context, Some(&effect), verdict)?;
+            Ok(Some(effect))
+        }
+        // Overriding a descendant's value of the same key has needed approval at every cluster version.
+        None => Effect::of(context.view, lineage, &edit).map_err(Stop::Fault),
+    }
 }
 
-/// True if a namespace below has a value of its own, which would not be seen any more: people there have agreed to that one.
-fn is_replaced_below<V: StateView>(context: &Context<'_, V>, entry: &ConfigEntry) -> Step<bool, V> {
-    for below in context.view.namespaces_below(&entry.namespace).map_err(Stop::Fault)? {
-        if context.live(&below.path, &entry.key)?.is_none() {
-            continue;
-        }
-        let lineage = context.lineage(&below.path)?;
-        if inherited(each(&lineage)).any(|above| above.path == entry.namespace) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
+fn loosens(before: &EntryMeta, after: &EntryMeta, effect: Option<&Effect>) -> bool {
+    (before.is_final && !after.is_final)
+        || !before.pins.is_subset(&after.pins)
+        || effect.is_some_and(|effect| !effect.overridden().is_empty())
 }
 
 fn check_meta(meta: &EntryMeta) -> Result<(), Rejection> {

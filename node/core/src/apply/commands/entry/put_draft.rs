@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use crate::access::Action;
 use crate::apply::Accepted;
 use crate::apply::context::{Context, Step, Stop, check_may, check_names_no_namespace, granting_groups, invalid};
+use crate::apply::inheritance::effect_of_write;
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::validation::{Judged, check_protected, rules};
 use crate::audit::{AuditAction, AuditChange};
+use crate::effect::Edit;
 use crate::entry::Draft;
 use crate::outcome::Outcome;
 use crate::proposal::PutDraft;
@@ -27,10 +29,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
         .map_err(Stop::Fault)?;
     check_expected(command.expected, present.as_ref().map(|draft| draft.value.digest()))?;
     let live = context.live(&command.namespace, &command.key)?;
+    let edit = Edit::value(&command.key, Some(&command.value));
+    let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
     let judged = Judged {
         namespace: &command.namespace,
         lineage: &lineage,
         live: live.map_or(0, |live| live.number),
+        effect: effect.as_ref(),
     };
     // A draft may break the schema; a secret may not be written down all the same.
     let rules = rules(context, &judged, command.verdict.as_ref())?;

@@ -6,12 +6,14 @@ use crate::apply::caller::{Caller, check_channel};
 use crate::apply::context::{
     Context, Lineage, Step, check_may, check_names_no_namespace, granting_groups, live_digest,
 };
+use crate::apply::inheritance::{check_needs_no_review, check_not_frozen, effect_of_write};
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::validation::{Judged, check, check_protected};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish};
 use crate::apply::workflow::terms::check_not_held;
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
+use crate::effect::Edit;
 use crate::entry::VersionHead;
 use crate::ids::NamespacePath;
 use crate::namespace::{each, effective_workflow};
@@ -33,10 +35,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
         return Ok(Accepted::unchanged(written(live)));
     }
     check_not_final(context, &lineage, &command.key)?;
+    let edit = Edit::value(&command.key, Some(&command.value));
+    let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
+    check_needs_no_review(context, effect.as_ref(), &caller)?;
     let judged = Judged {
         namespace: &command.namespace,
         lineage: &lineage,
         live: live.as_ref().map_or(0, |live| live.number),
+        effect: effect.as_ref(),
     };
     let rules = check(context, &judged, command.verdict.as_ref())?;
     check_protected(&rules, &command.key, &command.value)?;
@@ -50,7 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
         approvers: Vec::new(),
         is_sensitive: rules.hidden(),
     };
-    write(context, (&caller, &lineage), new, (live.as_ref(), WrittenBy::HAND))
+    write(context, (&caller, &judged), new, (live.as_ref(), WrittenBy::HAND))
 }
 
 /// How a version without review is audited and told.
@@ -74,6 +80,7 @@ pub(crate) fn check_no_approval_needed(lineage: &Lineage, namespace: &NamespaceP
     if effective_workflow(each(lineage)).require_approval {
         return Err(Rejection::ApprovalRequired {
             namespace: namespace.clone(),
+            cause: String::new(),
         });
     }
     Ok(())
@@ -97,11 +104,13 @@ pub(crate) fn check_expected(expected: Precondition, present: Option<Digest>) ->
 /// Publishes without review, and says so.
 pub(crate) fn write<V: StateView>(
     context: &Context<'_, V>,
-    (caller, lineage): (&Caller, &Lineage),
+    (caller, judged): (&Caller, &Judged<'_>),
     new: NewVersion<'_>,
     (live, by): (Option<&VersionHead>, WrittenBy),
 ) -> Step<Accepted, V> {
+    let Judged { lineage, effect, .. } = *judged;
     check_not_held(None, lineage, context.time)?;
+    check_not_frozen(context, effect, caller)?;
     let mut journal = Journal::new(context);
     let (namespace, key) = (new.namespace, new.key);
     let version = publish(context, &mut journal, lineage, new)?;
@@ -109,6 +118,7 @@ pub(crate) fn write<V: StateView>(
     let groups = granting_groups(&caller.actor, Action::Publish, lineage);
     let transition = Transition::new(by.action, caller.principal(), namespace).by(caller, groups);
     journal.record(transition.key(key).change(change).comment(by.comment.as_deref()));
+    journal.list_for_descendants(effect);
     journal.tell(context, lineage, by.event)?;
     Ok(journal.accept(written(&version)))
 }

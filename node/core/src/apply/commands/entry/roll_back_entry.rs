@@ -6,11 +6,15 @@ use std::collections::BTreeSet;
 use crate::access::Action;
 use crate::apply::Accepted;
 use crate::apply::caller::{check_channel, is_managed_from};
-use crate::apply::context::{Context, Step, check_length, check_may, check_names_no_namespace, id_of_entry};
+use crate::apply::context::{
+    Context, Lineage, Step, Stop, check_length, check_may, check_names_no_namespace, id_of_entry,
+};
+use crate::apply::inheritance::{effect_of_write, review_needed};
 use crate::apply::validation::{Judged, check, check_protected};
 use crate::apply::workflow::opening::{Opening, earlier, open};
 use crate::apply::workflow::publish::{NewVersion, check_not_final};
 use crate::audit::AuditAction;
+use crate::effect::{Edit, Effect};
 use crate::namespace::{each, effective_workflow};
 use crate::proposal::RollBackEntry;
 use crate::publish_request::{Operation, RequestSpec, Terms};
@@ -25,7 +29,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     let lineage = context.existing_lineage(&command.namespace)?;
     check_may(&caller.actor, Action::Rollback, &lineage, &command.namespace)?;
     check_names_no_namespace(context, &command.namespace, &command.key)?;
-    let at_once = effective_workflow(each(&lineage)).rolls_back_at_once();
+    let mut at_once = effective_workflow(each(&lineage)).rolls_back_at_once();
+    let effect = at_once
+        .then(|| effect(context, command, &lineage))
+        .transpose()?
+        .flatten();
+    if let Some(effect) = &effect {
+        at_once = review_needed(context, effect, &caller, true)?.is_none();
+    }
     check_channel(&lineage, &caller, at_once || is_managed_from(&lineage, &caller))?;
     if !at_once {
         return open(
@@ -49,6 +60,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         namespace: &command.namespace,
         lineage: &lineage,
         live: live.as_ref().map_or(0, |live| live.number),
+        effect: effect.as_ref(),
     };
     let rules = check(context, &judged, command.verdict.as_ref())?;
     if let Some(value) = &old.value {
@@ -74,7 +86,23 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         event: WebhookEvent::RolledBack,
         comment: Some(note),
     };
-    write(context, (&caller, &lineage), new, (live.as_ref(), by))
+    write(context, (&caller, &judged), new, (live.as_ref(), by))
+}
+
+/// None also if the version is gone, which is refused later.
+fn effect<V: StateView>(
+    context: &Context<'_, V>,
+    command: &RollBackEntry,
+    lineage: &Lineage,
+) -> Step<Option<Effect>, V> {
+    let version = context
+        .view
+        .version(&command.namespace, &command.key, command.to_version);
+    let Some(version) = version.map_err(Stop::Fault)? else {
+        return Ok(None);
+    };
+    let edit = Edit::value(&command.key, version.value.as_ref());
+    effect_of_write(context, lineage, &edit, command.verdict.as_ref())
 }
 
 fn spec(command: &RollBackEntry) -> RequestSpec {
@@ -90,5 +118,6 @@ fn spec(command: &RollBackEntry) -> RequestSpec {
         draft: None,
         more: Vec::new(),
         terms: Terms::default(),
+        expected_revision: None,
     }
 }

@@ -6,7 +6,7 @@ use crate::apply::context::{Context, Lineage, Step, Stop, check_may, granting_gr
 use crate::apply::governance::rules;
 use crate::apply::journal::{Journal, Transition};
 use crate::audit::AuditAction;
-use crate::ids::{NamespacePath, Timestamp};
+use crate::ids::NamespacePath;
 use crate::loosening::Loosening;
 use crate::namespace::{ConfigNamespace, Governance, each, may};
 use crate::outcome::{Outcome, Rejection};
@@ -51,18 +51,22 @@ pub(crate) fn check_disposable<V: StateView>(
 ) -> Step<(), V> {
     let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     check_empty(context, actor, &namespace.path)?;
-    Ok(check_loosens_nothing(namespace, lineage, context.time)?)
+    Ok(check_loosens_nothing(context, namespace, lineage)?)
 }
 
 /// What the namespace asks for beyond its ancestors would be gone, for its history and for whoever makes it again.
-fn check_loosens_nothing(namespace: &ConfigNamespace, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
+fn check_loosens_nothing<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &ConfigNamespace,
+    lineage: &Lineage,
+) -> Result<(), Rejection> {
     let ancestors = lineage.get(1..).unwrap_or(&[]);
     let mut last = namespace.clone();
     if let Some(workflow) = &mut last.settings.governance.workflow {
         // It keeps only what is below from rolling back at once, and nothing is.
         workflow.rollback = None;
     }
-    let loosened = rules::loosens(&last, &Governance::inherited(), ancestors, now);
+    let loosened = rules::loosens(context, &last, &Governance::inherited(), ancestors)?;
     if loosened.is_empty() {
         return Ok(());
     }

@@ -2,6 +2,7 @@
 
 use crate::apply::Accepted;
 use crate::apply::context::{Context, Step};
+use crate::apply::inheritance::{effect_of_request, is_frozen};
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::workflow::decide::{Decided, check_base, decide, supersede};
 use crate::apply::workflow::go_live::{GoingLive, Publisher, go_live};
@@ -21,7 +22,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         return Ok(Accepted::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_approver()?;
-    if let Some(note) = check_base(context, &review.request)? {
+    let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
+    let effect = effect.as_ref();
+    if let Some(note) = check_base(context, &review.request, effect)? {
         return Ok(supersede(context, review, &note));
     }
     let approval = review.step(context, StepKind::Approved);
@@ -37,7 +40,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let Decided {
         approvals,
         waits_for_publisher,
-    } = decide(context, &mut request, &lineage)?;
+    } = decide(context, &mut request, &lineage, effect)?;
     request.state = if approvals.are_enough() {
         RequestState::Approved
     } else {
@@ -48,11 +51,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     journal.record(transition.by(&reviewer, groups).of_request(&request).comment(comment));
     journal.tell(context, &lineage, WebhookEvent::Approved)?;
     let is_ready = approvals.are_enough() && !waits_for_publisher;
-    // Governance is never held: lifting a freeze is such a change.
+    // Governance waits only if it changes frozen values: lifting a freeze is governance too.
     let hold = request
         .spec()
         .and_then(|_| Hold::of(request.terms.publish_at, &lineage, context.time));
-    request.is_held = is_ready && hold.is_some();
+    request.is_held = is_ready && (hold.is_some() || is_frozen(context, effect)?);
     if is_ready && !request.is_held {
         let publisher = approvals.approvers.last().unwrap_or(&request.requested_by).clone();
         go_live(
@@ -64,6 +67,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
                 publisher: Publisher::LastApprover(&publisher),
                 approvers: approvals.approvers,
                 verdict: command.verdict.as_ref(),
+                effect,
             },
         )?;
     }

@@ -3,6 +3,7 @@
 use crate::access::Action;
 use crate::apply::Accepted;
 use crate::apply::context::{Context, Step, check_may};
+use crate::apply::inheritance::{check_not_frozen, effect_of_request};
 use crate::apply::journal::Journal;
 use crate::apply::workflow::decide::{check_base, enough_approvers, supersede};
 use crate::apply::workflow::go_live::{GoingLive, Publisher, go_live};
@@ -25,7 +26,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         &review.request.namespace,
     )?;
     review.check_not_held(context.time)?;
-    if let Some(note) = check_base(context, &review.request)? {
+    let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
+    let effect = effect.as_ref();
+    check_not_frozen(context, effect, &review.reviewer)?;
+    if let Some(note) = check_base(context, &review.request, effect)? {
         return Ok(supersede(context, review, &note));
     }
     let Review {
@@ -35,7 +39,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         lineage,
         ..
     } = review;
-    let approvers = enough_approvers(context, &mut request, &lineage)?;
+    let approvers = enough_approvers(context, &mut request, &lineage, effect)?;
     let mut journal = Journal::new(context);
     go_live(
         context,
@@ -46,6 +50,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
             publisher: Publisher::ByHand(&reviewer, comment),
             approvers,
             verdict: command.verdict.as_ref(),
+            effect,
         },
     )?;
     journal.put(Change::PutRequest(Box::new(request.clone())));

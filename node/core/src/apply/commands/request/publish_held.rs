@@ -4,6 +4,7 @@
 
 use crate::apply::Accepted;
 use crate::apply::context::{Context, Lineage, Step, Stop};
+use crate::apply::inheritance::{effect_of_request, is_frozen};
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::steps::step;
 use crate::apply::workflow::decide::{check_base, enough_approvers};
@@ -17,40 +18,44 @@ use crate::proposal::PublishHeld;
 use crate::publish_request::{PublishRequest, RequestState, StepKind};
 use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
-use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> Step<Accepted, V> {
     let request = context.request(&command.request_id)?;
     let lineage = context.existing_lineage(&request.namespace)?;
     let is_held = request.state == RequestState::Approved && request.is_held;
-    if !is_held || Hold::of(request.terms.publish_at, &lineage, context.time).is_some() {
+    let is_for_values = request.spec().is_some();
+    if !is_held || (is_for_values && Hold::of(request.terms.publish_at, &lineage, context.time).is_some()) {
         return Ok(Accepted::unchanged(Outcome::Request(Box::new(request))));
     }
-    let is_manual = effective_workflow(each(&lineage)).waits_for_publisher();
-    let refusal = is_manual.then_some("workflow.publish has become manual");
-    if let Some(cause) = refusal.or(command.refusal.as_deref()) {
-        return end(context, request, &lineage, cause);
-    }
-    let published = match check_base(context, &request) {
-        Ok(None) => publish(context, request.clone(), &lineage, command.verdict.as_ref()),
-        Ok(Some(note)) => return end(context, request, &lineage, &note),
-        Err(stop) => Err(stop),
-    };
-    match published {
+    match publish_if_due(context, request.clone(), &lineage, command) {
         // After an outdated verdict the leader validates again.
-        Ok(_) | Err(Stop::Fault(_) | Stop::Rejected(Rejection::VerdictOutdated)) => published,
+        published @ (Ok(_) | Err(Stop::Fault(_) | Stop::Rejected(Rejection::VerdictOutdated))) => published,
         Err(Stop::Rejected(rejection)) => end(context, request, &lineage, &cause(&rejection)),
     }
 }
 
-fn publish<V: StateView>(
+fn publish_if_due<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
     lineage: &Lineage,
-    verdict: Option<&Verdict>,
+    command: &PublishHeld,
 ) -> Step<Accepted, V> {
-    let approvers = enough_approvers(context, &mut request, lineage)?;
+    let verdict = command.verdict.as_ref();
+    let effect = effect_of_request(context, &request, lineage, verdict)?;
+    let effect = effect.as_ref();
+    if is_frozen(context, effect)? {
+        return Ok(Accepted::unchanged(Outcome::Request(Box::new(request))));
+    }
+    let is_manual = request.spec().is_some() && effective_workflow(each(lineage)).waits_for_publisher();
+    let refusal = is_manual.then_some("workflow.publish has become manual");
+    if let Some(cause) = refusal.or(command.refusal.as_deref()) {
+        return end(context, request, lineage, cause);
+    }
+    if let Some(note) = check_base(context, &request, effect)? {
+        return end(context, request, lineage, &note);
+    }
+    let approvers = enough_approvers(context, &mut request, lineage, effect)?;
     let publisher = approvers.last().unwrap_or(&request.requested_by).clone();
     let mut journal = Journal::new(context);
     let going = GoingLive {
@@ -59,6 +64,7 @@ fn publish<V: StateView>(
         publisher: Publisher::LastApprover(&publisher),
         approvers,
         verdict,
+        effect,
     };
     go_live(context, &mut journal, going)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
@@ -81,11 +87,12 @@ fn cause(rejection: &Rejection) -> String {
             let found = warnings.iter().map(|it| format!("{} for {}", it.code, it.key));
             format!("workflow.warnings is deny: {}", list(found.collect()))
         }
-        Rejection::NotEnoughApprovals { counted, required } => {
+        Rejection::NotEnoughApprovals { needs_admin: true, .. } => "it needs the approval of an admin".to_owned(),
+        Rejection::NotEnoughApprovals { counted, required, .. } => {
             format!("{counted} approvals count, {required} are needed")
         }
         Rejection::FinalKey { key, ancestor } => format!("{key} is final in {ancestor}"),
-        Rejection::NotSealed { key } => format!("{key} has become a secret, and its value is not encrypted"),
+        Rejection::NotSealed { key, .. } => format!("{key} has become a secret, and its value is not encrypted"),
         Rejection::NameTaken { path } => format!("{path} has become a namespace"),
         Rejection::InvalidField { field, detail } => format!("{field}: {detail}"),
         _ => "it is no longer allowed".to_owned(),

@@ -1,0 +1,169 @@
+//! A change as applications will see it: the effective value before and after, and where each comes from.
+
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::text::is_invisible;
+use confman_core::value::{ConfigValue, ValueType};
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use utoipa::ToSchema;
+
+use crate::diff::present;
+
+/// Largest value that is included; the request's diff has larger ones.
+const MAX_VALUE_BYTES: usize = 1024;
+/// Longest value in a summary.
+const MAX_SUMMARY_CHARS: usize = 60;
+
+/// One key of one namespace's effective view.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct EffectiveChangeView {
+    /// The namespace whose view changes.
+    #[schema(value_type = String)]
+    pub namespace: NamespacePath,
+    /// The key.
+    #[schema(value_type = String)]
+    pub key: ConfigKey,
+    /// The effective value before; absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<EffectiveValueView>,
+    /// The effective value after; absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<EffectiveValueView>,
+    /// Both in one line without control characters.
+    #[schema(example = "30 (from /environments) → 3")]
+    pub summary: String,
+}
+
+/// An effective value and its origin.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct EffectiveValueView {
+    /// The namespace that owns the value.
+    #[schema(value_type = String)]
+    pub namespace: NamespacePath,
+    /// Its version there; absent for the proposed value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<u64>,
+    /// Any JSON. Absent for secrets, binary values, values over 1 KiB, and those that are not retained.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+    #[schema(value_type = Option<Value>)]
+    pub value: Option<Box<RawValue>>,
+    /// True if the value is a secret.
+    pub sensitive: bool,
+}
+
+/// One side of a change, before it is rendered.
+#[derive(Clone, Debug)]
+pub struct EffectiveValue {
+    /// The namespace that owns the value.
+    pub namespace: NamespacePath,
+    /// Its version there; none for the proposed value.
+    pub version: Option<u64>,
+    /// None if it is not retained.
+    pub value: Option<ConfigValue>,
+    /// True if it must be masked.
+    pub is_secret: bool,
+}
+
+impl EffectiveValue {
+    fn json(&self) -> Option<String> {
+        let value = self.value.as_ref().filter(|_| !self.is_secret)?;
+        (value.value_type() != ValueType::Binary).then(|| value.to_json_text())
+    }
+
+    fn view(&self) -> EffectiveValueView {
+        let json = self.json().filter(|json| json.len() <= MAX_VALUE_BYTES);
+        EffectiveValueView {
+            namespace: self.namespace.clone(),
+            version: self.version,
+            value: json.and_then(|json| RawValue::from_string(json).ok()),
+            sensitive: self.is_secret,
+        }
+    }
+
+    fn summary(&self, seen_from: &NamespacePath) -> String {
+        let text = match (self.json(), &self.value) {
+            (Some(json), _) => shortened(&json),
+            (None, _) if self.is_secret => "(secret)".to_owned(),
+            (None, Some(bytes)) => format!("({} bytes)", bytes.canonical_bytes().len()),
+            (None, None) => "(not retained)".to_owned(),
+        };
+        if self.namespace == *seen_from {
+            text
+        } else {
+            format!("{text} (from {})", self.namespace)
+        }
+    }
+}
+
+fn shortened(json: &str) -> String {
+    let printable = |it: char| {
+        if it.is_control() || is_invisible(it) {
+            char::REPLACEMENT_CHARACTER
+        } else {
+            it
+        }
+    };
+    let ellipsis = json.chars().nth(MAX_SUMMARY_CHARS).map(|_| '…');
+    let start = json.chars().take(MAX_SUMMARY_CHARS).map(printable);
+    start.chain(ellipsis).collect()
+}
+
+impl EffectiveChangeView {
+    /// The change of `key` as seen from `namespace`.
+    pub fn new(
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        before: Option<&EffectiveValue>,
+        after: Option<&EffectiveValue>,
+    ) -> Self {
+        let summary = |side: Option<&EffectiveValue>| side.map_or("(none)".to_owned(), |it| it.summary(namespace));
+        Self {
+            namespace: namespace.clone(),
+            key: key.clone(),
+            before: before.map(EffectiveValue::view),
+            after: after.map(EffectiveValue::view),
+            summary: format!("{} → {}", summary(before), summary(after)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn side(namespace: &str, json: &str, is_secret: bool) -> EffectiveValue {
+        EffectiveValue {
+            namespace: NamespacePath::parse(namespace).expect("a path"),
+            version: Some(1),
+            value: Some(ConfigValue::from_json_text(json).expect("JSON")),
+            is_secret,
+        }
+    }
+
+    fn change(before: Option<&EffectiveValue>, after: Option<&EffectiveValue>) -> EffectiveChangeView {
+        let namespace = NamespacePath::parse("/env/prod").expect("a path");
+        EffectiveChangeView::new(&namespace, &ConfigKey::parse("k").expect("a key"), before, after)
+    }
+
+    #[test]
+    fn summary_names_the_origin_of_inherited_values_only() {
+        let (inherited, own) = (side("/env", "30", false), side("/env/prod", "3", false));
+        assert_eq!(change(Some(&inherited), Some(&own)).summary, "30 (from /env) → 3");
+        assert_eq!(change(Some(&own), None).summary, "3 → (none)");
+    }
+
+    #[test]
+    fn secret_is_in_neither_summary_nor_value() {
+        let view = change(None, Some(&side("/env", "\"hunter2\"", true)));
+        assert_eq!(view.summary, "(none) → (secret) (from /env)");
+        assert!(!serde_json::to_string(&view).expect("JSON").contains("hunter2"));
+    }
+
+    #[test]
+    fn long_value_with_direction_marks_is_cut_and_printable() {
+        let text = format!("\"\u{202e}\u{9b}{}\"", "é".repeat(2000));
+        let view = change(Some(&side("/env/prod", &text, false)), None);
+        assert_eq!(view.summary, format!("\"\u{fffd}\u{fffd}{}… → (none)", "é".repeat(57)));
+        assert!(view.before.is_some_and(|before| before.value.is_none()));
+    }
+}

@@ -1,0 +1,87 @@
+//! Which roles of a new namespace one admin may not grant alone, because they reach what its ancestors hold.
+
+use crate::access::{Action, Role, allows};
+use crate::apply::context::{Context, Lineage, Step, Stop, retained};
+use crate::apply::inheritance::effect_of;
+use crate::effect::{self, Edit, is_protected};
+use crate::namespace::{ConfigNamespace, RoleAssignments, each, may};
+use crate::principal::{Actor, Principal};
+use crate::state::StateView;
+
+/// The roles that take effect at once, and why the others wait for a second admin.
+pub(crate) struct Withheld {
+    pub(crate) granted: RoleAssignments,
+    pub(crate) reason: String,
+}
+
+/// What must be withheld of the roles of the first namespace of `lineage`, which is being created.
+pub(crate) fn withheld<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> Step<Option<Withheld>, V> {
+    let [new, ancestors @ ..] = lineage else {
+        return Ok(None);
+    };
+    if context.cluster()?.version < effect::CLUSTER_VERSION {
+        return Ok(None);
+    }
+    // The operator only reads in order to project, and projections leave secrets out.
+    let gains = |role: Role, subject: &Principal, action: Action| {
+        let is_operator = role == Role::Viewer && *subject == Principal::courier();
+        !is_operator && allows(role, action) && !may(each(ancestors), &Actor::new(subject.clone()), action)
+    };
+    let roles = &new.settings.governance.roles;
+    let is_gained = |action| {
+        let mut roles = roles.iter();
+        roles.any(|(role, subjects)| subjects.iter().any(|subject| gains(*role, subject, action)))
+    };
+    let shows_secrets = is_gained(Action::ReadPublished) && inherits_secret(context, lineage)?;
+    let overrides_parent = is_gained(Action::Publish) && could_be_profile(context, new, ancestors)?;
+    let reason = match (shows_secrets, overrides_parent) {
+        (true, _) => "it inherits secrets",
+        (false, true) => "as a Spring profile it would override the values that its parent's readers get",
+        (false, false) => return Ok(None),
+    };
+    let mut granted = roles.clone();
+    for (role, subjects) in &mut granted {
+        subjects.retain(|subject| {
+            let reads_secrets = shows_secrets && gains(*role, subject, Action::ReadPublished);
+            let overrides = overrides_parent && gains(*role, subject, Action::Publish);
+            !reads_secrets && !overrides
+        });
+    }
+    granted.retain(|_, subjects| !subjects.is_empty());
+    Ok(Some(Withheld {
+        granted,
+        reason: format!("{} is new, and {reason}", new.path),
+    }))
+}
+
+fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> Step<bool, V> {
+    let Some(effect) = effect_of(context, lineage, &Edit::Create, None)? else {
+        return Ok(false);
+    };
+    for (key, origin) in effect.own().keys().filter_map(|it| Some((it.key(), it.after()?))) {
+        if retained(context, &origin.namespace, key, origin.version)?.is_secret() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// A Spring application reads the children of its namespace as profiles, without any change on its side. Nothing marks such a
+/// namespace, so any with keys and viewers of its own counts.
+fn could_be_profile<V: StateView>(
+    context: &Context<'_, V>,
+    new: &ConfigNamespace,
+    ancestors: &Lineage,
+) -> Step<bool, V> {
+    let direct = ancestors
+        .first()
+        .filter(|it| new.path.parent().as_ref() == Some(&it.path));
+    let Some(parent) = direct.filter(|parent| !parent.path.is_root()) else {
+        return Ok(false);
+    };
+    let viewers = parent.settings.governance.roles.get(&Role::Viewer);
+    let has_viewers = viewers.into_iter().flatten().any(|it| *it != Principal::courier());
+    Ok(has_viewers
+        && is_protected(ancestors, context.cluster()?)
+        && !context.view.list_keys(&parent.path, 1).map_err(Stop::Fault)?.is_empty())
+}

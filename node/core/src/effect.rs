@@ -1,0 +1,299 @@
+//! What a change does: for its namespace and each descendant that inherits from it, the effective value of each key and its
+//! origin, before and after.
+//!
+//! Applications read effective views, so every rule is about them. Validation, approval rules, diffs, impact and warnings all
+//! start from [`Effect::of`]. It reads no values, only their digests, and is linear in the descendants and their overrides.
+
+mod compute;
+mod fingerprint;
+mod protection;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::digest::Digest;
+use crate::ids::{ConfigKey, NamespacePath};
+use crate::namespace::{ConfigNamespace, NamespaceSettings, each, schema_lineage};
+use crate::outcome::Rejection;
+use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
+use crate::value::ConfigValue;
+
+pub use self::compute::inheriting_descendants;
+pub use self::fingerprint::ReadSet;
+pub use self::protection::is_protected;
+
+/// The cluster version from which rules apply to effective views rather than to a namespace's own keys.
+pub const CLUSTER_VERSION: u16 = 3;
+
+/// Most descendants that may inherit from a namespace whose values are changed.
+pub const MAX_DESCENDANTS: usize = 20_000;
+
+/// All that is said about a frozen descendant to a reader who may not know of it.
+pub const FROZEN_DESCENDANT: &str = "a namespace whose values it changes is frozen";
+
+/// The refusal of a change in `namespace`, which has more than [`MAX_DESCENDANTS`].
+pub fn too_many_descendants(namespace: &NamespacePath) -> Rejection {
+    Rejection::InvalidField {
+        field: "namespace".to_owned(),
+        detail: format!(
+            "more than {MAX_DESCENDANTS} namespaces inherit from {namespace}; set the key further down, or set inherit: \
+             false on some of them"
+        ),
+    }
+}
+
+/// A change to one namespace that can alter effective views. Deleting a namespace is not among them: it has no keys and no
+/// descendants by then.
+#[derive(Clone, Debug)]
+pub enum Edit<'a> {
+    /// Gives keys new values; none deletes the key.
+    Values(Vec<(&'a ConfigKey, Option<&'a ConfigValue>)>),
+    /// Sets or clears `final` on a key.
+    Final(&'a ConfigKey, bool),
+    /// Replaces the settings, of which `inherit` changes values.
+    Settings(&'a NamespaceSettings),
+    /// Creates the namespace.
+    Create,
+}
+
+impl<'a> Edit<'a> {
+    /// The edit of one key.
+    pub fn value(key: &'a ConfigKey, value: Option<&'a ConfigValue>) -> Self {
+        Self::Values(vec![(key, value)])
+    }
+
+    /// The values that it writes.
+    pub fn new_values(&self) -> impl Iterator<Item = (&'a ConfigKey, &'a ConfigValue)> {
+        let values = match self {
+            Self::Values(values) => values.as_slice(),
+            Self::Final(..) | Self::Settings(_) | Self::Create => &[],
+        };
+        values.iter().filter_map(|(key, value)| Some((*key, (*value)?)))
+    }
+
+    /// What publishing `request` in `namespace` would do; none if it cannot alter a view.
+    pub fn of_request(request: &'a PublishRequest, namespace: &ConfigNamespace) -> Option<Self> {
+        match &request.subject {
+            Subject::Key(_) => Some(Self::Values(request.changes().map(|it| (it.key, it.value)).collect())),
+            Subject::Governance(change) => match change.as_ref() {
+                GovernanceChange::Entry { key, meta } => Some(Self::Final(key, meta.is_final)),
+                GovernanceChange::Settings(change) => {
+                    let is_flipped = change.settings.governance.inherit != namespace.settings.governance.inherit;
+                    is_flipped.then_some(Self::Settings(&change.settings))
+                }
+                GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) | GovernanceChange::Cluster(_) => None,
+            },
+        }
+    }
+}
+
+/// Where an effective value is stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Origin {
+    /// The namespace that owns the value.
+    pub namespace: NamespacePath,
+    /// Its version there; 0 for the value that the edit writes.
+    pub version: u64,
+    /// Digest of the value.
+    pub digest: Digest,
+}
+
+impl Origin {
+    /// True of the value that the edit writes, which is not stored yet.
+    pub const fn is_new(&self) -> bool {
+        self.version == 0
+    }
+}
+
+/// An effective value, as descendants inherit it.
+#[derive(Clone, Debug)]
+struct Resolved {
+    origin: Arc<Origin>,
+    is_final: bool,
+}
+
+/// One key of one effective view.
+#[derive(Clone, Debug)]
+pub struct KeyEffect {
+    key: ConfigKey,
+    before: Option<Resolved>,
+    after: Option<Resolved>,
+}
+
+impl KeyEffect {
+    /// The key.
+    pub const fn key(&self) -> &ConfigKey {
+        &self.key
+    }
+
+    /// The effective value before the edit.
+    pub fn before(&self) -> Option<&Origin> {
+        self.before.as_ref().map(|resolved| resolved.origin.as_ref())
+    }
+
+    /// The effective value after the edit.
+    pub fn after(&self) -> Option<&Origin> {
+        self.after.as_ref().map(|resolved| resolved.origin.as_ref())
+    }
+
+    /// True if the view shows another version afterwards, even one with an equal value. Unlike [`Self::changes_value`] it
+    /// gives the same answer before and after the leader encrypts the new value.
+    pub fn changes_origin(&self) -> bool {
+        self.before() != self.after()
+    }
+
+    /// True if applications read something else afterwards.
+    pub fn changes_value(&self) -> bool {
+        self.before().map(|origin| origin.digest) != self.after().map(|origin| origin.digest)
+    }
+}
+
+/// The effect on one namespace's effective view.
+#[derive(Clone, Debug)]
+pub struct ViewEffect {
+    namespace: Arc<ConfigNamespace>,
+    /// The namespace and its ancestors, nearest first, with the settings after the edit.
+    lineage: Vec<Arc<ConfigNamespace>>,
+    /// How many of those provide values.
+    layers: usize,
+    /// The keys as the edited namespace sees them, in key order. All views share them.
+    shared: Arc<[KeyEffect]>,
+    /// By index into `shared`: the keys that a namespace between the edited one and this one owns.
+    overrides: Arc<BTreeMap<usize, KeyEffect>>,
+}
+
+impl ViewEffect {
+    /// The namespace.
+    pub fn path(&self) -> &NamespacePath {
+        &self.namespace.path
+    }
+
+    /// The namespace and its ancestors, nearest first, with the settings after the edit.
+    pub fn lineage(&self) -> &[Arc<ConfigNamespace>] {
+        &self.lineage
+    }
+
+    /// The namespaces whose values it shows after the edit, nearest first.
+    pub fn layers(&self) -> impl DoubleEndedIterator<Item = &ConfigNamespace> + ExactSizeIterator {
+        self.lineage.iter().take(self.layers).map(Arc::as_ref)
+    }
+
+    /// The namespaces whose schemas apply to it after the edit, nearest first.
+    pub fn schema_owners(&self) -> impl Iterator<Item = &ConfigNamespace> {
+        schema_lineage(each(&self.lineage))
+    }
+
+    /// Every key of the edit, in key order.
+    pub fn keys(&self) -> impl Iterator<Item = &KeyEffect> {
+        let shared = self.shared.iter().enumerate();
+        shared.map(|(index, shared)| self.overrides.get(&index).unwrap_or(shared))
+    }
+
+    /// One key of the edit.
+    pub fn key(&self, key: &ConfigKey) -> Option<&KeyEffect> {
+        let index = self.shared.binary_search_by(|other| other.key.cmp(key)).ok()?;
+        self.overrides.get(&index).or(self.shared.get(index))
+    }
+
+    /// The keys whose values change.
+    pub fn changes(&self) -> impl Iterator<Item = &KeyEffect> {
+        self.keys().filter(|key| key.changes_value())
+    }
+
+    /// True if no descendant of the edited namespace overrides a key for this view, so that it changes as that namespace's does.
+    pub fn has_no_overrides(&self) -> bool {
+        self.overrides.is_empty()
+    }
+}
+
+/// The effect of one [`Edit`].
+#[derive(Clone, Debug)]
+pub struct Effect {
+    own: ViewEffect,
+    /// Every descendant that inherits from the namespace, affected or not, in path order.
+    descendants: Vec<ViewEffect>,
+    /// What ancestors provide for the keys that the edit adds to the namespace or removes from it.
+    inherited: BTreeMap<ConfigKey, Origin>,
+    /// The edited keys that are live and final before or after the edit, except those that it deletes.
+    final_keys: Vec<ConfigKey>,
+    /// The descendants with a value of their own that a final key starts to override.
+    overridden: BTreeSet<NamespacePath>,
+    is_governance: bool,
+}
+
+impl Effect {
+    /// The view of the edited namespace.
+    pub const fn own(&self) -> &ViewEffect {
+        &self.own
+    }
+
+    /// Every descendant that inherits from the edited namespace, affected or not, in path order.
+    pub fn descendants(&self) -> &[ViewEffect] {
+        &self.descendants
+    }
+
+    /// [`Self::own`], then [`Self::descendants`].
+    pub fn views(&self) -> impl Iterator<Item = &ViewEffect> {
+        std::iter::once(&self.own).chain(&self.descendants)
+    }
+
+    /// The descendants whose applications read something else afterwards.
+    pub fn affected_descendants(&self) -> impl Iterator<Item = &ViewEffect> {
+        self.descendants.iter().filter(|view| self.affects(view))
+    }
+
+    fn affects(&self, view: &ViewEffect) -> bool {
+        view.changes().next().is_some() || view.layers().any(|layer| self.overridden.contains(&layer.path))
+    }
+
+    /// The inherited value that each new override replaces, and that each deletion reveals.
+    pub const fn inherited(&self) -> &BTreeMap<ConfigKey, Origin> {
+        &self.inherited
+    }
+
+    /// The edited keys that may override other spellings in descendants. Only the leader can tell, by parsing values.
+    pub fn final_keys(&self) -> &[ConfigKey] {
+        if self.descendants.is_empty() {
+            &[]
+        } else {
+            &self.final_keys
+        }
+    }
+
+    /// The descendants with a value of their own that a final key starts to override.
+    pub const fn overridden(&self) -> &BTreeSet<NamespacePath> {
+        &self.overridden
+    }
+
+    /// Adds the descendants in which the leader found such a value under another spelling.
+    pub fn add_overridden(&mut self, namespaces: &BTreeSet<NamespacePath>) {
+        self.overridden.extend(namespaces.iter().cloned());
+    }
+
+    /// True of a change of `final` or `inherit`.
+    pub(crate) const fn is_governance(&self) -> bool {
+        self.is_governance
+    }
+
+    /// True if the leader must have validated more than the schemas of the edited namespace show.
+    pub(crate) fn needs_validated_views(&self) -> bool {
+        let binds_schema = |view: &ViewEffect| view.namespace.settings.governance.schema.is_some();
+        self.descendants.iter().any(binds_schema)
+            || !self.final_keys().is_empty()
+            || (self.is_governance && self.own.schema_owners().next().is_some())
+    }
+
+    /// Digest of the stored values that a change of `final` or `inherit` brings into some view.
+    pub(crate) fn revealed_digest(&self) -> Digest {
+        // A final key may override only other spellings, and then no view of that key changes.
+        let is_revealed = |key: &&KeyEffect| key.changes_value() || !self.final_keys().is_empty();
+        let overrides = self.descendants.iter().flat_map(|view| view.overrides.values());
+        let keys = self.own.keys().filter(is_revealed);
+        let keys = keys.chain(overrides.filter(|key| key.changes_value()));
+        let revealed: BTreeSet<_> = keys.filter_map(|key| Some((&key.key, key.after()?.digest))).collect();
+        Digest::of_canonical(&revealed)
+    }
+}

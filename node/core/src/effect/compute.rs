@@ -1,0 +1,292 @@
+//! Computes an [`Effect`]: resolves each key from the root down, once with the stored values and once with the edit.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::{Edit, Effect, KeyEffect, Origin, Resolved, ViewEffect};
+use crate::digest::Digest;
+use crate::ids::{ConfigKey, NamespacePath};
+use crate::namespace::{ConfigNamespace, each, inherited};
+use crate::state::StateView;
+use crate::value::ConfigValue;
+
+/// Up to this many keys are looked up one by one. For more, listing a namespace's keys is cheaper.
+const MAX_POINT_LOOKUPS: usize = 8;
+
+/// The descendants of `path` that inherit its values, in path order: a namespace comes before those below it.
+pub fn inheriting_descendants<V: StateView>(
+    view: &V,
+    path: &NamespacePath,
+) -> Result<Vec<Arc<ConfigNamespace>>, V::Error> {
+    let mut descendants = view.namespaces_below(path)?;
+    let isolated = descendants.iter().filter(|it| !it.settings.governance.inherit);
+    let isolated: BTreeSet<NamespacePath> = isolated.map(|it| it.path.clone()).collect();
+    if !isolated.is_empty() {
+        descendants.retain(|it| !it.path.lineage().any(|above| isolated.contains(above)));
+    }
+    Ok(descendants)
+}
+
+impl Effect {
+    /// The effect of `edit` on the first namespace of `lineage` (nearest first) and on its descendants; none for an empty lineage.
+    pub fn of<V: StateView>(
+        view: &V,
+        lineage: &[Arc<ConfigNamespace>],
+        edit: &Edit<'_>,
+    ) -> Result<Option<Self>, V::Error> {
+        let Some((namespace, ancestors)) = lineage.split_first() else {
+            return Ok(None);
+        };
+        let (mut effect, becomes_final) = own_effect(view, namespace, ancestors, edit)?;
+        // A new namespace has no keys, so those below it see what they saw.
+        if !matches!(edit, Edit::Create) {
+            effect.add_descendants(view, &becomes_final)?;
+        }
+        Ok(Some(effect))
+    }
+
+    /// The effect on that namespace alone. Without `inherits_values` its view has only its own keys, which is what schemas see
+    /// before [`super::CLUSTER_VERSION`].
+    pub fn on_own_view<V: StateView>(
+        view: &V,
+        lineage: &[Arc<ConfigNamespace>],
+        edit: &Edit<'_>,
+        inherits_values: bool,
+    ) -> Result<Option<Self>, V::Error> {
+        let Some((namespace, ancestors)) = lineage.split_first() else {
+            return Ok(None);
+        };
+        let (mut effect, _) = own_effect(view, namespace, if inherits_values { ancestors } else { &[] }, edit)?;
+        effect.own.lineage.splice(1.., ancestors.iter().cloned());
+        Ok(Some(effect))
+    }
+
+    fn add_descendants<V: StateView>(&mut self, view: &V, becomes_final: &BTreeSet<usize>) -> Result<(), V::Error> {
+        let namespaces = inheriting_descendants(view, self.own.path())?;
+        if namespaces.is_empty() {
+            return Ok(());
+        }
+        let keys: Vec<&ConfigKey> = self.own.shared.iter().map(KeyEffect::key).collect();
+        let mut positions = BTreeMap::<&str, usize>::new();
+        for namespace in &namespaces {
+            let position = namespace.path.lineage().skip(1).find_map(|above| positions.get(above));
+            let parent = position.and_then(|it| self.descendants.get(*it)).unwrap_or(&self.own);
+            let mut overrides = Arc::clone(&parent.overrides);
+            for (index, own) in stored(view, &namespace.path, &keys)? {
+                if becomes_final.contains(&index) {
+                    self.overridden.insert(namespace.path.clone());
+                }
+                if let Some(above) = parent.overrides.get(&index).or(parent.shared.get(index)) {
+                    let key = KeyEffect {
+                        key: above.key.clone(),
+                        before: resolve(above.before.clone(), Some(own.clone())),
+                        after: resolve(above.after.clone(), Some(own)),
+                    };
+                    Arc::make_mut(&mut overrides).insert(index, key);
+                }
+            }
+            let child = ViewEffect {
+                namespace: Arc::clone(namespace),
+                lineage: std::iter::once(namespace).chain(&parent.lineage).cloned().collect(),
+                layers: parent.layers + 1,
+                shared: Arc::clone(&parent.shared),
+                overrides,
+            };
+            positions.insert(namespace.path.as_str(), self.descendants.len());
+            self.descendants.push(child);
+        }
+        Ok(())
+    }
+}
+
+/// The nearest value wins, unless one above it is final.
+fn resolve(above: Option<Resolved>, own: Option<Resolved>) -> Option<Resolved> {
+    match above {
+        Some(above) if above.is_final => Some(above),
+        above => own.or(above),
+    }
+}
+
+/// The effect on the edited namespace alone, and the indexes of the keys that become final.
+fn own_effect<V: StateView>(
+    view: &V,
+    namespace: &Arc<ConfigNamespace>,
+    ancestors: &[Arc<ConfigNamespace>],
+    edit: &Edit<'_>,
+) -> Result<(Effect, BTreeSet<usize>), V::Error> {
+    let edited = match edit {
+        Edit::Settings(settings) => Arc::new(ConfigNamespace {
+            settings: (*settings).clone(),
+            ..ConfigNamespace::clone(namespace)
+        }),
+        Edit::Values(_) | Edit::Final(..) | Edit::Create => Arc::clone(namespace),
+    };
+    let inherits_before = namespace.settings.governance.inherit && !matches!(edit, Edit::Create);
+    let inherits_after = edited.settings.governance.inherit;
+    let providers = inherited(each(ancestors)).filter(|_| inherits_before || inherits_after);
+    let providers: Vec<&ConfigNamespace> = providers.collect();
+    let edits = key_edits(view, &providers, edit)?;
+    let keys: Vec<&ConfigKey> = edits.keys().collect();
+    let mut above = BTreeMap::<usize, Resolved>::new();
+    for provider in providers.iter().rev() {
+        for (index, own) in stored(view, &provider.path, &keys)? {
+            let resolved = resolve(above.remove(&index), Some(own));
+            above.extend(resolved.map(|resolved| (index, resolved)));
+        }
+    }
+    let mut own: BTreeMap<usize, Resolved> = stored(view, &namespace.path, &keys)?.into_iter().collect();
+    let (mut shared, mut inherited) = (Vec::new(), BTreeMap::new());
+    let (mut final_keys, mut becomes_final) = (Vec::new(), BTreeSet::new());
+    for (index, (key, key_edit)) in edits.into_iter().enumerate() {
+        let (above, before) = (above.remove(&index), own.remove(&index));
+        let change = key_edit.apply(view, &namespace.path, &key, before.as_ref())?;
+        if change.becomes_final {
+            becomes_final.insert(index);
+        }
+        if change.affects_final {
+            final_keys.push(key.clone());
+        }
+        if let Some(above) = above.as_ref().filter(|_| before.is_some() != change.after.is_some()) {
+            inherited.insert(key.clone(), Origin::clone(&above.origin));
+        }
+        shared.push(KeyEffect {
+            key,
+            before: resolve(above.clone().filter(|_| inherits_before), before),
+            after: resolve(above.filter(|_| inherits_after), change.after),
+        });
+    }
+    let effect = Effect {
+        own: ViewEffect {
+            lineage: std::iter::once(&edited).chain(ancestors).cloned().collect(),
+            namespace: edited,
+            layers: 1 + if inherits_after { providers.len() } else { 0 },
+            shared: shared.into(),
+            overrides: Arc::default(),
+        },
+        descendants: Vec::new(),
+        inherited,
+        final_keys,
+        overridden: BTreeSet::new(),
+        is_governance: !matches!(edit, Edit::Values(_)),
+    };
+    Ok((effect, becomes_final))
+}
+
+/// What an edit does to one key of the namespace itself.
+#[derive(Clone, Copy)]
+enum KeyEdit {
+    Put(Digest),
+    Delete,
+    SetFinal(bool),
+    Keep,
+}
+
+/// The namespace's own value of a key after a [`KeyEdit`].
+struct OwnChange {
+    after: Option<Resolved>,
+    /// Descendants' values of this key start to be overridden.
+    becomes_final: bool,
+    /// The edit changes what a live, final key contains, or whether a live key is final.
+    affects_final: bool,
+}
+
+impl KeyEdit {
+    fn apply<V: StateView>(
+        self,
+        view: &V,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        before: Option<&Resolved>,
+    ) -> Result<OwnChange, V::Error> {
+        // `final` survives a deletion, and takes effect again with the next value.
+        let was_final = || match before {
+            Some(before) => Ok(before.is_final),
+            None => is_final(view, namespace, key),
+        };
+        let (after, becomes_final, affects_final) = match self {
+            Self::Put(digest) => {
+                let origin = Arc::new(Origin {
+                    namespace: namespace.clone(),
+                    version: 0,
+                    digest,
+                });
+                let is_final = was_final()?;
+                (
+                    Some(Resolved { origin, is_final }),
+                    is_final && before.is_none(),
+                    is_final,
+                )
+            }
+            Self::SetFinal(is_final) => {
+                let is_flipped = is_final != was_final()?;
+                let after = before.cloned().map(|before| Resolved { is_final, ..before });
+                (after, is_final && is_flipped, is_flipped && before.is_some())
+            }
+            Self::Delete => (None, false, false),
+            Self::Keep => (before.cloned(), false, false),
+        };
+        Ok(OwnChange {
+            after,
+            becomes_final,
+            affects_final,
+        })
+    }
+}
+
+/// The keys that `edit` can change. For a change of inheritance, those are all keys of the `providers`.
+fn key_edits<V: StateView>(
+    view: &V,
+    providers: &[&ConfigNamespace],
+    edit: &Edit<'_>,
+) -> Result<BTreeMap<ConfigKey, KeyEdit>, V::Error> {
+    let mut edits = BTreeMap::new();
+    match edit {
+        Edit::Values(values) => {
+            for &(key, value) in values {
+                let edit = value.map(ConfigValue::digest).map_or(KeyEdit::Delete, KeyEdit::Put);
+                edits.insert(key.clone(), edit);
+            }
+        }
+        Edit::Final(key, is_final) => edits.extend([((*key).clone(), KeyEdit::SetFinal(*is_final))]),
+        Edit::Settings(_) | Edit::Create => {
+            for provider in providers {
+                let keys = view.list_keys(&provider.path, usize::MAX)?;
+                edits.extend(keys.into_iter().map(|key| (key, KeyEdit::Keep)));
+            }
+        }
+    }
+    Ok(edits)
+}
+
+fn is_final<V: StateView>(view: &V, namespace: &NamespacePath, key: &ConfigKey) -> Result<bool, V::Error> {
+    Ok(view.described_entry(namespace, key)?.is_some_and(|it| it.meta.is_final))
+}
+
+/// The live values that `namespace` itself has of the sorted `keys`, by index.
+fn stored<V: StateView>(
+    view: &V,
+    namespace: &NamespacePath,
+    keys: &[&ConfigKey],
+) -> Result<Vec<(usize, Resolved)>, V::Error> {
+    let listed = (keys.len() > MAX_POINT_LOOKUPS).then(|| view.list_keys(namespace, keys.len()));
+    let candidates: Vec<usize> = match listed.transpose()? {
+        Some(listed) if listed.len() < keys.len() => {
+            listed.iter().filter_map(|key| keys.binary_search(&key).ok()).collect()
+        }
+        Some(_) | None => (0..keys.len()).collect(),
+    };
+    let mut found = Vec::new();
+    for (index, key) in candidates.into_iter().filter_map(|it| Some((it, *keys.get(it)?))) {
+        let head = view.live_head(namespace, key)?;
+        if let Some((version, digest)) = head.and_then(|head| Some((head.number, head.digest?))) {
+            let origin = Arc::new(Origin {
+                namespace: namespace.clone(),
+                version,
+                digest,
+            });
+            let is_final = is_final(view, namespace, key)?;
+            found.push((index, Resolved { origin, is_final }));
+        }
+    }
+    Ok(found)
+}

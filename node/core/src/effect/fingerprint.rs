@@ -1,0 +1,83 @@
+//! A digest of everything that the leader read to validate an [`Effect`].
+//!
+//! Apply never evaluates a schema. It computes the effect again and compares this digest, so a verdict counts only for the state
+//! that it was made for.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Effect, KeyEffect, Resolved};
+use crate::digest::Digest;
+use crate::ids::NamespacePath;
+use crate::state::StateView;
+
+/// What the leader read besides the edited keys. Writes to anything else do not outdate its verdict.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct ReadSet {
+    /// The namespaces whose schemas relate keys to each other, so that it read the whole of each changed view under them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub cross_key_schemas: BTreeSet<NamespacePath>,
+    /// It read every descendant's keys, to find other spellings of a final key.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub all_descendants: bool,
+}
+
+/// The bytes that are hashed. They are part of the log format: changing them needs a new cluster version.
+#[derive(Default)]
+struct Input(Vec<u8>);
+
+impl Input {
+    /// Paths and keys have no zero byte, so it ends them.
+    fn field(&mut self, tag: u8, text: &str, number: u64) {
+        self.0.push(tag);
+        self.0.extend_from_slice(text.as_bytes());
+        self.0.push(0);
+        self.0.extend_from_slice(&number.to_le_bytes());
+    }
+
+    /// Without digests: the leader encrypts a new value after it has validated it.
+    fn key(&mut self, key: &KeyEffect) {
+        self.field(b'k', key.key.as_str(), 0);
+        for side in [&key.before, &key.after] {
+            match side {
+                Some(Resolved { origin, is_final }) => {
+                    let tag = if *is_final { b'f' } else { b'o' };
+                    self.field(tag, origin.namespace.as_str(), origin.version);
+                }
+                None => self.field(b'n', "", 0),
+            }
+        }
+    }
+}
+
+impl Effect {
+    /// Changes whenever the result of validating this effect could, given that the validation read no more than `read`.
+    pub fn fingerprint<V: StateView>(&self, view: &V, read: &ReadSet) -> Result<Digest, V::Error> {
+        let mut input = Input::default();
+        self.own.keys().for_each(|key| input.key(key));
+        let mut read_whole = BTreeSet::new();
+        for each in self.views() {
+            if !read.all_descendants && each.schema_owners().next().is_none() {
+                continue;
+            }
+            input.field(b'v', each.path().as_str(), each.layers as u64);
+            let mut is_cross_key = false;
+            for owner in each.schema_owners() {
+                input.field(b's', owner.path.as_str(), owner.revision);
+                is_cross_key |= read.cross_key_schemas.contains(&owner.path);
+            }
+            each.overrides.values().for_each(|key| input.key(key));
+            if is_cross_key && each.keys().any(KeyEffect::changes_origin) {
+                read_whole.extend(each.layers().map(|layer| &layer.path));
+            } else if read.all_descendants {
+                read_whole.insert(each.path());
+            }
+        }
+        for path in read_whole {
+            input.field(b'c', path.as_str(), view.content_revision(path)?);
+        }
+        Ok(Digest::of(&input.0))
+    }
+}

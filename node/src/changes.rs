@@ -1,0 +1,104 @@
+//! The effective values before and after a request, for reviewers and webhooks.
+
+use confman_api::effective_change::{EffectiveChangeView, EffectiveValue};
+use confman_core::effect::{Effect, KeyEffect, Origin};
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::publish_request::{PublishRequest, RequestedChange};
+use confman_core::state::StateView as _;
+use confman_store::{ReadError, SnapshotView};
+
+/// One key of a request, as its own namespace sees it.
+pub(crate) struct KeyResult<'r> {
+    pub(crate) key: &'r ConfigKey,
+    pub(crate) before: Option<EffectiveValue>,
+    pub(crate) after: Option<EffectiveValue>,
+}
+
+impl KeyResult<'_> {
+    fn sides(&self) -> impl Iterator<Item = &EffectiveValue> {
+        self.before.iter().chain(&self.after)
+    }
+
+    /// True if one side is a secret. Both are masked then: the old value says much about the new one.
+    pub(crate) fn is_secret(&self) -> bool {
+        self.sides().any(|side| side.is_secret)
+    }
+
+    /// False once retention has dropped one of the values.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.sides().all(|side| side.value.is_some())
+    }
+
+    pub(crate) fn involves_inheritance(&self, namespace: &NamespacePath) -> bool {
+        self.sides().any(|side| side.namespace != *namespace)
+    }
+
+    pub(crate) fn view(&self, namespace: &NamespacePath) -> EffectiveChangeView {
+        EffectiveChangeView::new(namespace, self.key, self.before.as_ref(), self.after.as_ref())
+    }
+
+    pub(crate) fn mask_if(mut self, is_secret: bool) -> Self {
+        let is_secret = is_secret || self.is_secret();
+        for side in self.before.iter_mut().chain(&mut self.after) {
+            side.is_secret = is_secret;
+        }
+        self
+    }
+}
+
+/// The result of one `change` of `request`. With the `effect` of an open request, an override is compared with what is inherited
+/// now. A deletion always shows the value recorded at submission, since no other can be published.
+pub(crate) fn of_request<'r>(
+    state: &SnapshotView<'_>,
+    request: &'r PublishRequest,
+    change: &RequestedChange<'r>,
+    effect: Option<&Effect>,
+) -> Result<KeyResult<'r>, ReadError> {
+    let (key, namespace) = (change.key, &request.namespace);
+    let recorded = request.inheritance.as_ref().map(|it| it.inherited.get(key));
+    let current = effect.map(|effect| effect.inherited().get(key));
+    let inherited = |origin: Option<&Origin>| origin.map(|it| stored(state, key, it)).transpose();
+    let base = state.version(namespace, key, change.base_version)?;
+    let is_own = change.base_version > 0 && base.as_ref().is_none_or(|base| base.value.is_some());
+    let before = if is_own {
+        Some(EffectiveValue {
+            namespace: namespace.clone(),
+            version: Some(change.base_version),
+            is_secret: base.as_ref().is_some_and(Version::is_secret),
+            value: base.and_then(|base| base.value),
+        })
+    } else {
+        inherited(current.flatten().or(recorded.flatten().filter(|_| effect.is_none())))?
+    };
+    let after = match change.value {
+        Some(value) => Some(EffectiveValue {
+            namespace: namespace.clone(),
+            version: change.published_version,
+            value: Some(value.clone()),
+            is_secret: false,
+        }),
+        None => inherited(recorded.or(current).flatten())?,
+    };
+    Ok(KeyResult { key, before, after }.mask_if(change.is_hidden()))
+}
+
+/// The result of a `change` between stored values.
+pub(crate) fn of_stored<'r>(state: &SnapshotView<'_>, change: &'r KeyEffect) -> Result<KeyResult<'r>, ReadError> {
+    let side = |origin: Option<&Origin>| origin.map(|it| stored(state, change.key(), it)).transpose();
+    Ok(KeyResult {
+        key: change.key(),
+        before: side(change.before())?,
+        after: side(change.after())?,
+    })
+}
+
+fn stored(state: &SnapshotView<'_>, key: &ConfigKey, origin: &Origin) -> Result<EffectiveValue, ReadError> {
+    let version = state.version(&origin.namespace, key, origin.version)?;
+    Ok(EffectiveValue {
+        namespace: origin.namespace.clone(),
+        version: Some(origin.version),
+        is_secret: version.as_ref().is_some_and(Version::is_secret),
+        value: version.and_then(|version| version.value),
+    })
+}

@@ -1,0 +1,168 @@
+//! The verdict on an edit: what the schemas of every affected view say, and what the leader read to find out.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use confman_core::effect::{self, Edit, Effect, MAX_DESCENDANTS, ReadSet, inheriting_descendants};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::ConfigNamespace;
+use confman_core::schema::KeyRules;
+use confman_core::state::StateView as _;
+use confman_core::verdict::{ValidatedViews, Verdict};
+use confman_schema::{Holding, NamespaceObject};
+use confman_store::SnapshotView;
+
+use super::view_schemas::ViewSchemas;
+use super::violations::{Purpose, Validator};
+use super::{FEW_KEYS, Judge, JudgeError, MayRead};
+use crate::auth::access::lineage;
+
+/// Up to this many descendants are validated while other writes wait.
+const FEW_DESCENDANTS: usize = 8;
+
+/// True if rules apply to effective views in the cluster of `state`.
+pub(super) fn validates_effective_views(state: &SnapshotView<'_>) -> Result<bool, JudgeError> {
+    let version = state.cluster()?.map(|cluster| cluster.version);
+    Ok(version >= Some(effect::CLUSTER_VERSION))
+}
+
+impl Judge {
+    /// The verdict on `edit` of `namespace`; none where no schema or final key is involved.
+    pub(super) fn verdict(
+        &self,
+        state: &SnapshotView<'_>,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        purpose: Purpose,
+        may_read: MayRead<'_>,
+    ) -> Result<Option<Verdict>, JudgeError> {
+        let is_effective = validates_effective_views(state)?;
+        let descendants = if is_effective {
+            inheriting_descendants(state, namespace)?
+        } else {
+            Vec::new()
+        };
+        if descendants.len() > MAX_DESCENDANTS {
+            Err(effect::too_many_descendants(namespace))?;
+        }
+        let in_force = self.in_force(state, namespace)?;
+        let mut verdict = Verdict {
+            namespaces: in_force.revisions.clone(),
+            ..Verdict::default()
+        };
+        if let Edit::Values(values) = edit
+            && !self.depends_on_descendants(state, namespace, edit, &descendants)?
+        {
+            let holding = &in_force.holding;
+            if holding.is_empty() {
+                return Ok(None);
+            }
+            if self.is_valid_anywhere(holding, namespace, edit)? {
+                let rules = values.iter().map(|(key, _)| (*key, holding.key_rules(key.as_str())));
+                set_rules(&mut verdict, rules.collect());
+                return Ok(Some(verdict));
+            }
+        }
+        let is_small = matches!(edit, Edit::Values(values) if values.len() <= FEW_KEYS);
+        if self.is_hurried && !(is_small && descendants.len() <= FEW_DESCENDANTS) {
+            return Err(JudgeError::TakesLong);
+        }
+        let lineage = lineage(state.namespaces(), namespace);
+        let effect = match lineage.first().filter(|nearest| nearest.path == *namespace) {
+            Some(_) if is_effective => Effect::of(state, &lineage, edit)?,
+            Some(_) => Effect::on_own_view(state, &lineage, edit, false)?,
+            None => None,
+        };
+        let Some(effect) = effect else {
+            // It does not exist here. If it does when this is applied, a verdict for no schemas is outdated.
+            return Ok(None);
+        };
+        let schemas = ViewSchemas::of(self, state, &effect)?;
+        if let Edit::Values(values) = edit {
+            set_rules(
+                &mut verdict,
+                schemas.key_rules(values.iter().map(|(key, _)| *key)).collect(),
+            );
+        }
+        let found = Validator::new(self, state, edit, purpose).run(&schemas, may_read)?;
+        verdict.violations = found.violations;
+        if is_effective {
+            let overridden = self.overridden_spellings(state, &effect, edit)?;
+            let read = ReadSet {
+                cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
+                all_descendants: overridden.is_some(),
+            };
+            verdict.views = Some(Box::new(ValidatedViews {
+                fingerprint: effect.fingerprint(state, &read)?,
+                read,
+                overridden: overridden.unwrap_or_default(),
+                changes_immutable: found.changes_immutable,
+            }));
+        } else {
+            // A change set notes no versions: one whose keys have moved is superseded before its verdict counts.
+            let keys: Vec<_> = effect.own().keys().collect();
+            if let [only] = keys.as_slice() {
+                verdict.live_version = Some(only.before().map_or(0, |origin| origin.version));
+            }
+            if !in_force.holding.is_property_only() {
+                verdict.content_revision = Some(state.content_revision(namespace)?);
+            }
+        }
+        Ok(Some(verdict))
+    }
+
+    /// True if a descendant binds a schema, or a final key may override its values.
+    fn depends_on_descendants(
+        &self,
+        state: &SnapshotView<'_>,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        descendants: &[Arc<ConfigNamespace>],
+    ) -> Result<bool, JudgeError> {
+        if descendants.is_empty() {
+            return Ok(false);
+        }
+        if descendants.iter().any(|it| it.settings.governance.schema.is_some()) {
+            return Ok(true);
+        }
+        self.check_few(edit.new_values().count())?;
+        for (key, _) in edit.new_values() {
+            if state
+                .described_entry(namespace, key)?
+                .is_some_and(|it| it.meta.is_final)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// True if `edit` writes one value that `holding` allows whatever it replaces. Writers of one key then do not outdate each
+    /// other's verdicts.
+    fn is_valid_anywhere(
+        &self,
+        holding: &Holding,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+    ) -> Result<bool, JudgeError> {
+        // No value may also mean a rollback to a version that is not applied here yet.
+        let Edit::Values(values) = edit else { return Ok(false) };
+        let ([(key, Some(value))], true) = (values.as_slice(), holding.is_property_only()) else {
+            return Ok(false);
+        };
+        let after = NamespaceObject::default().after(key, Some(self.held(namespace, key, value)));
+        self.check_quick(holding, &after)?;
+        Ok(holding.allows_from_anything(&after, key))
+    }
+}
+
+fn set_rules(verdict: &mut Verdict, mut rules: Vec<(&ConfigKey, KeyRules)>) {
+    if rules.len() == 1 {
+        verdict.rules = rules.pop().map(|(_, rules)| rules).unwrap_or_default();
+        return;
+    }
+    let marked = rules.into_iter().filter(|(_, rules)| *rules != KeyRules::default());
+    verdict.key_rules = marked
+        .map(|(key, rules)| (key.clone(), rules))
+        .collect::<BTreeMap<_, _>>();
+}

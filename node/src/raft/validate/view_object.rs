@@ -1,0 +1,98 @@
+//! A whole effective view as the JSON object that schemas validate.
+//!
+//! Views of neighbouring namespaces share most layers, so one object moves from view to view: only the layers that differ are
+//! read and taken off again.
+
+use std::collections::BTreeSet;
+
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::outcome::Rejection;
+use confman_schema::{Held, NamespaceObject};
+use confman_store::{LiveRange, Room, SnapshotView};
+
+use super::{FEW_KEYS, Judge, JudgeError, MOST_KEYS};
+
+/// The keys of one namespace, as they were put on the object.
+struct Layer {
+    namespace: NamespacePath,
+    /// What each key held before.
+    replaced: Vec<(ConfigKey, Option<Held>)>,
+    /// Read only once another layer goes on top.
+    final_keys: Option<BTreeSet<ConfigKey>>,
+}
+
+pub(super) struct ViewObject<'a, 'v> {
+    judge: &'a Judge,
+    state: &'a SnapshotView<'v>,
+    object: NamespaceObject,
+    /// From the root down.
+    layers: Vec<Layer>,
+}
+
+impl<'a, 'v> ViewObject<'a, 'v> {
+    pub(super) fn new(judge: &'a Judge, state: &'a SnapshotView<'v>) -> Self {
+        Self {
+            judge,
+            state,
+            object: NamespaceObject::default(),
+            layers: Vec::new(),
+        }
+    }
+
+    /// The stored view over `layers`, nearest first. A caller that modifies it must restore it before the next call.
+    pub(super) fn of<'p>(
+        &mut self,
+        layers: impl DoubleEndedIterator<Item = &'p NamespacePath>,
+    ) -> Result<&mut NamespaceObject, JudgeError> {
+        let wanted: Vec<_> = layers.rev().collect();
+        let pairs = self.layers.iter().zip(&wanted);
+        let shared = pairs.take_while(|(layer, path)| layer.namespace == ***path).count();
+        for layer in self.layers.drain(shared..).rev() {
+            for (key, held) in layer.replaced {
+                self.object.replace(&key, held);
+            }
+        }
+        wanted.into_iter().skip(shared).try_for_each(|path| self.push(path))?;
+        Ok(&mut self.object)
+    }
+
+    fn push(&mut self, namespace: &NamespacePath) -> Result<(), JudgeError> {
+        if let Some(top) = self.layers.last_mut().filter(|top| top.final_keys.is_none()) {
+            top.final_keys = Some(self.state.final_keys(&top.namespace)?.into_iter().collect());
+        }
+        let range = LiveRange {
+            namespace,
+            prefix: "",
+            after: None,
+        };
+        let mut room = Room::for_items(if self.judge.is_hurried { FEW_KEYS } else { MOST_KEYS });
+        let mut replaced = Vec::new();
+        let more = self.state.live_versions(range, &mut room, |version| {
+            let mut finals = self.layers.iter().filter_map(|layer| layer.final_keys.as_ref());
+            if let Some(value) = &version.value
+                && !finals.any(|keys| keys.contains(&version.key))
+            {
+                let held = self.judge.held(namespace, &version.key, value);
+                let previous = self.object.replace(&version.key, Some(held));
+                replaced.push((version.key, previous));
+            }
+        })?;
+        self.layers.push(Layer {
+            namespace: namespace.clone(),
+            replaced,
+            final_keys: None,
+        });
+        match more {
+            None => Ok(()),
+            Some(_) if self.judge.is_hurried => Err(JudgeError::TakesLong),
+            Some(_) => Err(Rejection::InvalidField {
+                field: "schema".to_owned(),
+                detail: format!(
+                    "a namespace of the effective view has more than {MOST_KEYS} keys or {} bytes, too much for a schema \
+                     about all of them",
+                    Room::BYTES
+                ),
+            })?,
+        }
+    }
+}

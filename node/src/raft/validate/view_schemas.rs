@@ -1,0 +1,107 @@
+//! The compiled schemas of each view of an effect. Many namespaces usually share few schemas, so each set is built once.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::sync::Arc;
+
+use confman_core::effect::{Effect, ViewEffect};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::{ConfigNamespace, SchemaBinding, SchemaReference};
+use confman_core::schema::KeyRules;
+use confman_schema::{CompiledSchema, Holding};
+use confman_store::SnapshotView;
+
+use super::{Judge, JudgeError, own_text};
+
+/// A binding that can be compared without hashing its text.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Binding<'e> {
+    Inline(&'e str),
+    Stored(&'e SchemaReference),
+}
+
+pub(super) struct ViewSchemas<'e> {
+    /// The distinct sets.
+    sets: Vec<Holding>,
+    /// For each of [`Effect::views`], its index in `sets`.
+    of_views: Vec<(&'e ViewEffect, usize)>,
+    /// The namespaces that bind a schema which relates keys to each other.
+    pub(super) cross_key_owners: Vec<&'e NamespacePath>,
+}
+
+impl<'e> ViewSchemas<'e> {
+    pub(super) fn of(judge: &Judge, state: &SnapshotView<'_>, effect: &'e Effect) -> Result<Self, JudgeError> {
+        let mut schemas = Self {
+            sets: Vec::new(),
+            of_views: Vec::new(),
+            cross_key_owners: Vec::new(),
+        };
+        let mut compiled = Vec::<Arc<CompiledSchema>>::new();
+        let (mut by_binding, mut by_owner, mut by_members) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        for view in effect.views() {
+            let mut members = Vec::new();
+            for owner in view.schema_owners() {
+                if let Some(index) = by_owner.get(&owner.path) {
+                    members.push(*index);
+                    continue;
+                }
+                let index = match by_binding.entry(binding(owner)) {
+                    Entry::Occupied(known) => *known.get(),
+                    Entry::Vacant(unknown) => {
+                        let Some(text) = own_text(state, owner)? else { continue };
+                        compiled.push(judge.compiled(state, &text)?);
+                        *unknown.insert(compiled.len() - 1)
+                    }
+                };
+                if compiled.get(index).is_some_and(|schema| !schema.is_property_only()) {
+                    schemas.cross_key_owners.push(&owner.path);
+                }
+                by_owner.insert(&owner.path, index);
+                members.push(index);
+            }
+            let set = *by_members.entry(members).or_insert_with_key(|members: &Vec<usize>| {
+                let members = members.iter().filter_map(|index| compiled.get(*index).cloned());
+                schemas.sets.push(Holding::new(members.collect()));
+                schemas.sets.len() - 1
+            });
+            schemas.of_views.push((view, set));
+        }
+        Ok(schemas)
+    }
+
+    /// Each view with its schemas, and a number that is the same for views with the same schemas.
+    pub(super) fn views(&self) -> impl Iterator<Item = (&'e ViewEffect, &Holding, usize)> {
+        let views = self.of_views.iter();
+        views.filter_map(|(view, set)| Some((*view, self.sets.get(*set)?, *set)))
+    }
+
+    /// What the edited namespace's own schemas say about `key`.
+    pub(super) fn own_rules(&self, key: &ConfigKey) -> KeyRules {
+        let own = self.sets.first().map(|own| own.key_rules(key.as_str()));
+        own.unwrap_or_default()
+    }
+
+    /// The rules of each of `keys`. A key is a secret if any descendant's schema says so, even one that overrides it: the
+    /// override may be deleted.
+    pub(super) fn key_rules<'k>(
+        &self,
+        keys: impl Iterator<Item = &'k ConfigKey>,
+    ) -> impl Iterator<Item = (&'k ConfigKey, KeyRules)> {
+        let below: Vec<_> = self.sets.iter().skip(1).filter(|set| set.has_secrets()).collect();
+        keys.map(move |key| {
+            let mut rules = self.own_rules(key);
+            for other in below.iter().map(|set| set.key_rules(key.as_str())) {
+                rules.encrypted |= other.encrypted;
+                rules.sensitive |= other.sensitive;
+            }
+            (key, rules)
+        })
+    }
+}
+
+fn binding(owner: &ConfigNamespace) -> Option<Binding<'_>> {
+    owner.settings.governance.schema.as_ref().map(|binding| match binding {
+        SchemaBinding::Inline(text) => Binding::Inline(text),
+        SchemaBinding::Stored(reference) => Binding::Stored(reference),
+    })
+}
