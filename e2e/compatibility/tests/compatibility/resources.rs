@@ -25,7 +25,9 @@ fn losses(stored: &Value, found: &Value, at: &str) -> Vec<String> {
         Value::Array(items) if items.len() == found.as_array().map_or(0, Vec::len) => (0..items.len())
             .flat_map(|index| losses(&items[index], &found[index], &format!("{at}/{index}")))
             .collect(),
-        _ => Vec::from_iter((stored != found).then(|| format!("{at} was {stored} and is {found}"))),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) | Value::Array(_) => {
+            Vec::from_iter((stored != found).then(|| format!("{at} was {stored} and is {found}")))
+        }
     }
 }
 
