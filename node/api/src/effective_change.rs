@@ -25,10 +25,10 @@ pub struct EffectiveChangeView {
     pub key: ConfigKey,
     /// The effective value before; absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub before: Option<EffectiveValueView>,
+    pub before: Option<ChangedValueView>,
     /// The effective value after; absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub after: Option<EffectiveValueView>,
+    pub after: Option<ChangedValueView>,
     /// Both in one line without control characters.
     #[schema(example = "30 (from /environments) → 3")]
     pub summary: String,
@@ -36,7 +36,7 @@ pub struct EffectiveChangeView {
 
 /// An effective value and its origin.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-pub struct EffectiveValueView {
+pub struct ChangedValueView {
     /// The namespace that owns the value.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
@@ -70,9 +70,9 @@ impl EffectiveValue {
         (value.value_type() != ValueType::Binary).then(|| value.to_json_text())
     }
 
-    fn view(&self) -> EffectiveValueView {
+    fn view(&self) -> ChangedValueView {
         let json = self.json().filter(|json| json.len() <= MAX_VALUE_BYTES);
-        EffectiveValueView {
+        ChangedValueView {
             namespace: self.namespace.clone(),
             version: self.version,
             value: json.and_then(|json| RawValue::from_string(json).ok()),

@@ -352,6 +352,10 @@ pub struct PublishRequestItem {
     /// How many keys a change set changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<usize>,
+    /// How long after publication its requester or any publisher may undo it alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "1h")]
+    pub undo_window: Option<Period>,
     /// True if it was published and then undone.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub undone: bool,
@@ -374,6 +378,7 @@ impl PublishRequestItem {
             approvers: request.approvers().cloned().collect(),
             published_version: request.published_version,
             keys: request.is_set().then(|| request.effective_changes().count()),
+            undo_window: request.terms.undo_window,
             undone: request.undone.is_some(),
         }
     }

@@ -18,6 +18,7 @@ use crate::config::{ConfigValueView, KeyView, MetaPatch, PositionView, WrittenVi
 use crate::diff::{BinaryView, DiffEntryView, DiffView};
 use crate::draft::{DraftView, DraftWrittenView};
 use crate::effective::EffectiveValueView;
+use crate::effective_change::{ChangedValueView, EffectiveChangeView};
 use crate::history::{VersionDiffView, VersionView};
 use crate::internal::MemberRole;
 use crate::listing::Pagination;
@@ -59,6 +60,8 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<KeyChangeBody>()
         .schema_from::<KeyChangeView>()
         .schema_from::<ImpactView>()
+        .schema_from::<EffectiveChangeView>()
+        .schema_from::<ChangedValueView>()
         .schema_from::<UndoneView>()
         .schema_from::<WaitingView>()
         .schema_from::<RefusalsView>()

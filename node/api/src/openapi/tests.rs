@@ -14,8 +14,7 @@ use serde_json::{Value, json};
 
 /// Everything that can be set. Names that people choose are ones that stand for something anyway.
 fn settings(schema: SchemaBinding) -> NamespaceSettings {
-    let webhook =
-        json!({"name": "deploy", "url": "https://hooks.example.org", "secret": "deploy", "headers": {"url": "x"}});
+    let webhook = json!({"name": "deploy", "url": "https://hooks.example.org", "secret": "deploy", "headers": {"url": "x"}, "values": true});
     NamespaceSettings {
         display_name: Some("Payments".to_owned()),
         description: Some("Cards".to_owned()),
