@@ -60,6 +60,7 @@ export function kubectlSubmit(
   changes: KeyChange[],
   reason: string,
   terms: Terms,
+  expectedRevision?: number | null,
 ): string {
   return [
     "kubectl create -f - <<'EOF'",
@@ -70,6 +71,7 @@ export function kubectlSubmit(
     `  namespaceRef: {${members({ name: owner.name })}}`,
     ...(reason ? [`  reason: ${quoted(reason)}`] : []),
     ...termLines(terms),
+    ...(expectedRevision == null ? [] : [`  expectedRevision: ${expectedRevision}`]),
     "  changes:",
     ...changes.map((change) => `    - {${members(change)}}`),
     "EOF",

@@ -28,6 +28,8 @@ export interface Unsent {
   reason: string;
   terms?: TermsInput;
   resubmits?: string;
+  /** Of a resubmitted restore, which is valid only while no other key has changed. */
+  expectedRevision?: number;
   /** True if the browser's storage had no room. */
   isUnsaved?: boolean;
 }

@@ -69,6 +69,7 @@ export type Namespace = Omit<Schemas["NamespaceView"], "managedBy"> & {
 
 export type Problem = Omit<Schemas["Problem"], "violations"> & { violations?: Violation[] };
 export type EffectiveValue = Schemas["EffectiveValueView"];
+export type EffectiveChange = Schemas["EffectiveChangeView"];
 export type DiffEntry = Schemas["DiffEntryView"];
 
 /** `json` is the text as typed, so that the node refuses a number that the browser would round. */

@@ -13,7 +13,7 @@ import { termsOf, type TermsInput } from "../terms";
 import { count } from "../text";
 import { urls } from "../urls";
 import { CodeBlock } from "./CodeBlock";
-import { Impact, Warnings } from "./consequences";
+import { Consequences, Impact } from "./consequences";
 import { ErrorAlert, Notice } from "./states";
 import { TermsFields } from "./TermsFields";
 
@@ -49,7 +49,8 @@ export function SubmitForm(props: Props): ReactNode {
   const isChecking =
     submission !== undefined && (props.isBehind === true || dryRun.isPending || dryRun.isPlaceholderData);
   const checked = submission && !isChecking && !dryRun.error ? dryRun.data : undefined;
-  const changesNothing = checked?.review?.diff?.entries.length === 0;
+  // Adding or deleting an override that equals the inherited value has an empty diff, but is a change.
+  const changesNothing = checked?.review?.diff?.entries.length === 0 && !checked.review.effective?.length;
   const isClosed = config.mode !== "kubectl" && namespace?.effective?.workflow.channels?.http === false;
 
   const send = useMutation({
@@ -81,7 +82,7 @@ export function SubmitForm(props: Props): ReactNode {
       />
       <TermsFields namespace={namespace} value={props.terms} onChange={props.onTermsChange} />
       {submission && <ErrorAlert error={dryRun.error} retry={isRefusal(dryRun.error) ? undefined : dryRun.refetch} />}
-      {shown && <Warnings request={shown} />}
+      {shown && <Consequences request={shown} />}
       <ErrorAlert error={send.error} />
       {isClosed ? (
         <ClosedChannel {...props} owner={namespace} checked={checked} />
@@ -112,7 +113,14 @@ function ClosedChannel(props: Props & { owner: Namespace; checked: PublishReques
   const holdsSecret = submission?.changes?.some(({ key, operation }) => secrets.has(key) && !operation);
   const manifest =
     object && checked && submission?.changes && !holdsSecret
-      ? kubectlSubmit(object, name, submission.changes, reason.trim(), termsOf(props.terms))
+      ? kubectlSubmit(
+          object,
+          name,
+          submission.changes,
+          reason.trim(),
+          termsOf(props.terms),
+          submission.expectedRevision,
+        )
       : undefined;
   const command = props.command ?? manifest;
   return (

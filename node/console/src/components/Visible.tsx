@@ -26,3 +26,19 @@ export function Name({ text }: { text: string }): ReactNode {
     </code>
   );
 }
+
+const RIGHT_TO_LEFT_WORD = String.raw`[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]+`;
+const RIGHT_TO_LEFT = new RegExp(`(${RIGHT_TO_LEFT_WORD}(?: ${RIGHT_TO_LEFT_WORD})*)`, "u");
+
+/** Isolates Hebrew or Arabic words, which would otherwise reverse the numbers and punctuation between them. */
+export function InOrder({ text }: { text: string }): ReactNode {
+  return text.split(RIGHT_TO_LEFT).map((part, index) =>
+    index % 2 === 0 ? (
+      <Visible key={index} text={part} />
+    ) : (
+      <bdi key={index}>
+        <Visible text={part} />
+      </bdi>
+    ),
+  );
+}

@@ -1,22 +1,51 @@
 // What submitter and reviewers should know about a request besides its diff.
 import { type ReactNode, useState } from "react";
 
+import { useNamespace } from "../api/queries";
 import type { PublishRequest, Schemas } from "../api/types";
 import { count } from "../text";
-import { NamespaceLink } from "./page";
+import { Label, NamespaceLink } from "./page";
 import { ShowMore } from "./ShowMore";
 import { Notice } from "./states";
 import { Name, Visible } from "./Visible";
 
-export function Warnings({ request: { warnings = [] } }: { request: PublishRequest }): ReactNode {
+/** For an open request or a dry run. */
+export function Consequences({ request }: { request: PublishRequest }): ReactNode {
+  const { namespace, review, state, governance } = request;
+  const isFrozen = Boolean(useNamespace(namespace)?.effective?.freeze);
+  // A request for values has a notice about its own namespace's freeze already.
+  const waiting = state !== "Approved" && (governance || !isFrozen) ? review?.waiting : undefined;
+  return (
+    <>
+      {review?.needsAdmin && (
+        <Notice tone="warning" title="This needs an admin's approval">
+          <p>
+            A final key would override a descendant's own value. An admin of <Name text={namespace} /> and an admin of
+            its parent must be among the approvers; one person can be both.
+          </p>
+        </Notice>
+      )}
+      {waiting?.reason === "Frozen" && (
+        <Notice tone="info" title="Once approved, it waits for a freeze">
+          <p>
+            <Visible text={waiting.message} />
+          </p>
+        </Notice>
+      )}
+      <Warnings request={request} />
+    </>
+  );
+}
+
+function Warnings({ request: { warnings = [] } }: { request: PublishRequest }): ReactNode {
   const [shown, setShown] = useState(10);
   if (warnings.length === 0) return null;
   return (
     <Notice tone="warning" title={count(warnings.length, "warning")}>
       <ul>
-        {warnings.slice(0, shown).map(({ key, message }, index) => (
+        {warnings.slice(0, shown).map(({ code, key, message }, index) => (
           <li key={index}>
-            {key && <Name text={key} />} <Visible text={message} />
+            {key && <Name text={key} />} <Visible text={message} /> <Label>{code}</Label>
           </li>
         ))}
       </ul>

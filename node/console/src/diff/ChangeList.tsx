@@ -3,6 +3,7 @@ import { useLocalStorage, useMediaQuery } from "@mantine/hooks";
 import { ChevronDownIcon, ChevronRightIcon, LockIcon } from "@primer/octicons-react";
 import { type ReactNode, useMemo, useState } from "react";
 
+import { hasStatus } from "../api/client";
 import { useVersion } from "../api/queries";
 import { Label, SearchInput } from "../components/page";
 import { ShowMore } from "../components/ShowMore";
@@ -10,9 +11,10 @@ import { Empty, Pending } from "../components/states";
 import { Visible } from "../components/Visible";
 import { includesIgnoringCase, INVISIBLE } from "../text";
 import { type Content, contentOf, textOf, typeName } from "../values";
-import type { Change } from "./changes";
+import { applyPatch, type Change } from "./changes";
 import { useReportCut } from "./cut";
 import { DiffTable } from "./DiffTable";
+import { EffectiveSummary } from "./inherited";
 
 const FIRST_CHANGES = 30;
 
@@ -69,16 +71,26 @@ function textsOf(before: Content | undefined, after: Content, changesType: boole
   return sides.map((side, at) => side && textOf(side, isBlank(strings[at]) || (quotesLines && isLine(strings[at]))));
 }
 
+function afterOf({ after, patch }: Change, before: Content | undefined): Content {
+  if (!patch || !before) return after;
+  return before.kind === "value" ? { ...before, value: applyPatch(before.value, patch.entries) } : before;
+}
+
 function ChangeCard(props: { change: Change; isSplit: boolean; children: ReactNode }): ReactNode {
   const { change, isSplit, children } = props;
   const [isOpen, setOpen] = useState(true);
   const base = useVersion(change.base);
   const before = useMemo(() => change.before ?? (base.data && contentOf(base.data)), [change.before, base.data]);
-  const { key, after, note, status } = change;
+  const after = useMemo(() => afterOf(change, before), [change, before]);
+  const { key, note, status, effective, patch } = change;
+  const isOverride = effective !== undefined && effective.after?.namespace === effective.namespace;
+  const isDeleted = after.kind === "absent" || (effective !== undefined && !isOverride);
+  // The overridden value is an ancestor's, which this login may be unable to read.
+  const isReading = change.base !== undefined && !base.data && !(isOverride && hasStatus(base.error, 404));
   const [typeBefore, typeAfter] = [before && typeName(before), typeName(after)];
   const changesType = typeBefore !== undefined && typeAfter !== undefined && typeBefore !== typeAfter;
   const texts = useMemo(() => textsOf(before, after, changesType), [before, after, changesType]);
-  useReportCut(change.base !== undefined && !base.data);
+  useReportCut((change.base !== undefined && !base.data) || patch?.truncated === true);
   const isMasked = before?.kind === "masked" || after.kind === "masked";
 
   return (
@@ -97,7 +109,8 @@ function ChangeCard(props: { change: Change; isSplit: boolean; children: ReactNo
           <Visible text={key} />
         </h3>
         {before?.kind === "absent" && after.kind !== "absent" && <Label tone="success">{status ?? "Added"}</Label>}
-        {after.kind === "absent" && <Label tone="danger">{status ?? "Deleted"}</Label>}
+        {isOverride && <Label tone="info">Override</Label>}
+        {isDeleted && <Label tone="danger">{status ?? "Deleted"}</Label>}
         {changesType ? (
           <Label tone="warning">
             {typeBefore} → {typeAfter}
@@ -112,7 +125,12 @@ function ChangeCard(props: { change: Change; isSplit: boolean; children: ReactNo
         )}
         <span className="push row">{children}</span>
       </div>
-      {!isOpen ? null : change.base && !base.data ? (
+      {isOpen && effective && (
+        <p className="diff-summary">
+          <span className="muted">Effective value</span> <EffectiveSummary change={effective} />
+        </p>
+      )}
+      {!isOpen ? null : isReading ? (
         <Pending query={base} />
       ) : isMasked ? (
         <p className="padded muted">
@@ -121,6 +139,7 @@ function ChangeCard(props: { change: Change; isSplit: boolean; children: ReactNo
       ) : (
         <>
           {!before && <p className="diff-note">The earlier content is not available. This is what was requested.</p>}
+          {patch?.truncated && <p className="diff-note">The inherited value may differ in more places than these.</p>}
           {texts[0] === texts[1] && <p className="diff-note">The text is the same on both sides.</p>}
           <DiffTable before={texts[0]} after={texts[1]} isSplit={isSplit && before !== undefined} />
         </>

@@ -2,7 +2,7 @@ import { UnfoldIcon } from "@primer/octicons-react";
 import { type ReactNode, useMemo, useState } from "react";
 
 import { ShowMore } from "../components/ShowMore";
-import { Visible } from "../components/Visible";
+import { InOrder } from "../components/Visible";
 import { count } from "../text";
 import { useReportCut } from "./cut";
 import { alignLines, changedWords, foldRows, type Line, type Range, type Row } from "./rows";
@@ -119,21 +119,5 @@ function Code({ line, kind, words }: { line?: Line; kind?: string; words: Range[
         <InOrder text={text.slice(end)} />
       </Tag>
     </td>
-  );
-}
-
-const RIGHT_TO_LEFT_WORD = String.raw`[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]+`;
-const RIGHT_TO_LEFT = new RegExp(`(${RIGHT_TO_LEFT_WORD}(?: ${RIGHT_TO_LEFT_WORD})*)`, "u");
-
-/** Isolates Hebrew or Arabic words, which would otherwise reverse the numbers and punctuation between them. */
-function InOrder({ text }: { text: string }): ReactNode {
-  return text.split(RIGHT_TO_LEFT).map((part, index) =>
-    index % 2 === 0 ? (
-      <Visible key={index} text={part} />
-    ) : (
-      <bdi key={index}>
-        <Visible text={part} />
-      </bdi>
-    ),
   );
 }

@@ -1,6 +1,6 @@
 // What a request changes, as a pair of whole values for each key.
 import type { VersionReference } from "../api/queries";
-import type { DiffEntry, GovernanceChange, PublishRequest, Schemas } from "../api/types";
+import type { DiffEntry, EffectiveChange, GovernanceChange, PublishRequest, Schemas } from "../api/types";
 import { pointerTokens } from "../paths";
 import { ABSENT, type Content, contentOf, isObject, MASKED } from "../values";
 
@@ -10,6 +10,10 @@ export interface Change {
   before?: Content;
   base?: VersionReference;
   after: Content;
+  /** Set instead of `after` if the request tells only how the inherited value that it reveals differs from `base`. */
+  patch?: { entries: DiffEntry[]; truncated: boolean };
+  /** Set if either value is inherited. */
+  effective?: EffectiveChange;
   note?: string;
   /** Shown instead of Added or Deleted. */
   status?: string;
@@ -36,6 +40,16 @@ export function undoPatch(after: unknown, entries: DiffEntry[]): unknown {
   return holder.value;
 }
 
+/** The value that `entries` turn `before` into. */
+export function applyPatch(before: unknown, entries: DiffEntry[]): unknown {
+  const inverse = entries.toReversed().map((entry) => ({
+    ...entry,
+    op: entry.op === "add" ? "remove" : entry.op === "remove" ? "add" : entry.op,
+    before: structuredClone(entry.value),
+  }));
+  return undoPatch(before, inverse);
+}
+
 /** The diff of a change set is that of the namespace as one object. */
 function entriesByKey(entries: DiffEntry[]): Map<string, DiffEntry[]> {
   const byKey = new Map<string, DiffEntry[]>();
@@ -48,31 +62,50 @@ function entriesByKey(entries: DiffEntry[]): Map<string, DiffEntry[]> {
   return byKey;
 }
 
-function keyChange(request: PublishRequest, change: RequestedChange, entries: DiffEntry[]): Change {
-  const { key, baseVersion, toVersion, operation } = change;
-  const diff = request.review?.diff;
-  const note = toVersion ? `Rollback to version ${toVersion}` : undefined;
-  const after = operation === "Delete" ? ABSENT : contentOf({ ...change, digest: undefined });
-  if (!diff) return { key, note, after, before: baseVersion === 0 ? ABSENT : undefined };
+type Sides = Pick<Change, "before" | "base" | "after" | "patch">;
+
+/** Undefined for a value that `review.effective` leaves out. */
+function includedContent(side: EffectiveChange["before"]): Content | undefined {
+  return side && (side.sensitive || side.value !== undefined) ? contentOf(side) : undefined;
+}
+
+/** The effective values of a key before and after. The diff compares those, so either may be an ancestor's. */
+function sidesOf(
+  request: PublishRequest,
+  change: RequestedChange,
+  entries: DiffEntry[],
+  effective: EffectiveChange | undefined,
+): Sides {
   const whole = entries.find((entry) => entry.path === "");
-  if (!whole) {
-    if (diff.truncated && after.kind === "value") {
-      return { key, note, after, base: { namespace: request.namespace, key, version: baseVersion } };
-    }
-    const before = after.kind === "value" ? { ...after, value: undoPatch(after.value, entries) } : after;
-    return { key, note, after, before };
-  }
+  if (whole) return replacedSides(whole, change.type);
+  const diff = request.review?.diff;
+  const known = includedContent(effective?.before);
+  const base = {
+    namespace: effective?.before?.namespace ?? request.namespace,
+    key: change.key,
+    version: effective?.before?.version ?? change.baseVersion,
+  };
+  const requested = change.operation === "Delete" ? ABSENT : contentOf({ ...change, digest: undefined });
+  const isRevealed = effective?.after != null && effective.after.namespace !== request.namespace;
+  const after = isRevealed ? includedContent(effective.after) : requested;
+  if (!diff) return { before: known ?? (base.version === 0 ? ABSENT : undefined), after: after ?? ABSENT };
+  // Reviewers may be unable to read the ancestor, but they can read the deleted value.
+  if (!after) return { base, after: ABSENT, patch: { entries, truncated: diff.truncated } };
+  if (after.kind !== "value") return { before: after, after };
+  if (diff.truncated) return known ? { before: known, after } : { base, after };
+  return { before: { ...after, value: undoPatch(after.value, entries) }, after };
+}
+
+function replacedSides(whole: DiffEntry, type: RequestedChange["type"]): Sides {
   const side = (value: unknown, binary: DiffEntry["beforeBinary"], type?: string | null): Content => {
     if (binary) return { kind: "binary", ...binary };
     return value === undefined ? MASKED : contentOf({ value, type });
   };
   // A diff does not say whether an earlier string was a secret reference. Most keys keep their type.
-  const typeBefore = typeof whole.before === "string" && change.type === "secret-ref" ? change.type : undefined;
+  const typeBefore = typeof whole.before === "string" && type === "secret-ref" ? type : undefined;
   return {
-    key,
-    note,
     before: whole.op === "add" ? ABSENT : side(whole.before, whole.beforeBinary, typeBefore),
-    after: whole.op === "remove" ? ABSENT : side(whole.value, whole.afterBinary, change.type),
+    after: whole.op === "remove" ? ABSENT : side(whole.value, whole.afterBinary, type),
   };
 }
 
@@ -119,5 +152,11 @@ export function changesOf(request: PublishRequest): Change[] {
   if (request.governance) return governanceChanges(request.governance, diff);
   const entries = diff?.entries ?? [];
   const byKey = request.key ? new Map([[request.key, entries]]) : entriesByKey(entries);
-  return requestedChanges(request).map((change) => keyChange(request, change, byKey.get(change.key) ?? []));
+  const effectiveByKey = new Map(request.review?.effective?.map((each) => [each.key, each]));
+  return requestedChanges(request).map((change) => {
+    const { key, toVersion } = change;
+    const effective = effectiveByKey.get(key);
+    const note = toVersion ? `Rollback to version ${toVersion}` : undefined;
+    return { key, note, effective, ...sidesOf(request, change, byKey.get(key) ?? [], effective) };
+  });
 }

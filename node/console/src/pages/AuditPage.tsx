@@ -14,7 +14,7 @@ import { Principal } from "../components/Principal";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
 import { Time } from "../components/Time";
 import { Visible } from "../components/Visible";
-import { namespaceTarget } from "../paths";
+import { isWithin, namespaceTarget } from "../paths";
 import { count, localTime } from "../text";
 import { setQuery, urls, useQueryParameters } from "../urls";
 
@@ -153,7 +153,7 @@ export function AuditPage(): ReactNode {
       ) : (
         <DataTable label="Events" head={["Time", "Action", "Actor", "Resource", "Details"]}>
           {events.data.map((event) => (
-            <EventRow key={event.id} event={event} />
+            <EventRow key={event.id} event={event} isInherited={!isWithin(event.resource.namespace, namespace)} />
           ))}
         </DataTable>
       )}
@@ -190,7 +190,7 @@ function Verification({ result, error }: { result?: Schemas["AuditVerifyView"]; 
   );
 }
 
-function EventRow({ event }: { event: Schemas["AuditEvent"] }): ReactNode {
+function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInherited: boolean }): ReactNode {
   const { action, actor, resource, change, workflow, comment } = event;
   return (
     <tr>
@@ -210,7 +210,8 @@ function EventRow({ event }: { event: Schemas["AuditEvent"] }): ReactNode {
           <Link className="key" href={urls.history(resource.namespace, resource.key)}>
             <Visible text={resource.key} />
           </Link>
-        )}
+        )}{" "}
+        {isInherited && <Label tone="info">Inherited</Label>}
       </td>
       <td className="wide">
         <div className="row">

@@ -27,6 +27,8 @@ export interface Samples {
   warned: string;
   published: string;
   governance: string;
+  inherited: string;
+  final: string;
 }
 
 export async function addSamples(node: DevNode): Promise<Samples> {
@@ -60,7 +62,20 @@ export async function addSamples(node: DevNode): Promise<Samples> {
     { gateway: gateway("4s", 5, "wallet"), "rate-limit": 1000 },
     "Prepare checkout for Black Friday",
   );
-  return { open: open.id, warned: warned.id, published: published.id, governance: requestId };
+  const inherited = await node.submit(
+    "/payments/eu",
+    { "log-level": "debug", currency: undefined },
+    "Debug in dollars",
+  );
+  const final = await node.call<{ requestId: string }>("ada", "PATCH", "/config/payments/region:meta", { final: true });
+  return {
+    open: open.id,
+    warned: warned.id,
+    published: published.id,
+    governance: requestId,
+    inherited: inherited.id,
+    final: final.requestId,
+  };
 }
 
 /** Shows each screen in turn, and calls `inspect` once it has loaded. */
@@ -76,6 +91,8 @@ export async function tour(page: Page, samples: Samples, inspect: (name: string)
   await show("warning", `/requests/${samples.warned}`, "1 warning");
   await show("published", `/requests/${samples.published}`, "published version 2");
   await show("governance", `/requests/${samples.governance}`, "This loosens governance");
+  await show("inherited", `/requests/${samples.inherited}`, "Effective value");
+  await show("final", `/requests/${samples.final}`, "Effective values that change");
   await show("browse", "/browse/payments/eu", "vat-rate");
   await show("key", "/browse/payments/eu?key=currency", "Overrides the value of");
   await show("policy", "/browse/payments?tab=policy", "Schema of");

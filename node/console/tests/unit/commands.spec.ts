@@ -33,9 +33,9 @@ test("the review command names the object and the digest", () => {
 
 test("a manifest reaches kubectl with its text unchanged", () => {
   const changes = AWKWARD.map((text, index) => ({ key: `k${index}`, text, expectedVersion: index }));
-  const manifest = shell(`kubectl() { cat; }\n${kubectlSubmit(OBJECT, "edit", changes, "$(id)", TERMS)}`);
+  const manifest = shell(`kubectl() { cat; }\n${kubectlSubmit(OBJECT, "edit", changes, "$(id)", TERMS, 7)}`);
   expect(parse(manifest)).toMatchObject({
-    spec: { namespaceRef: { name: "payments" }, reason: "$(id)", changes, ...TERMS },
+    spec: { namespaceRef: { name: "payments" }, reason: "$(id)", changes, expectedRevision: 7, ...TERMS },
   });
 });
 

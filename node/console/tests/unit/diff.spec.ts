@@ -1,6 +1,6 @@
 import { expect, test } from "@playwright/test";
 
-import { undoPatch } from "../../src/diff/changes";
+import { applyPatch, undoPatch } from "../../src/diff/changes";
 import { alignLines, changedWords, foldRows, type Row } from "../../src/diff/rows";
 import { INVISIBLE } from "../../src/text";
 import { formatJson } from "../../src/values";
@@ -49,6 +49,16 @@ test("undoing a patch restores arrays, escaped names, null and __proto__", () =>
     { op: "replace", path: "/list/2", before: 3, value: 4 },
   ]);
   expect(formatJson(before).replace(/\s/g, "")).toBe('{"__proto__":{"admin":true},"a/b":null,"list":[1,2,3]}');
+});
+
+test("applying a patch follows its order in arrays", () => {
+  const after = applyPatch({ list: [1, 2, 3], old: true }, [
+    { op: "add", path: "/list/0", value: "new" },
+    { op: "remove", path: "/list/1", before: 1 },
+    { op: "replace", path: "/list/2", before: 3, value: null },
+    { op: "remove", path: "/old", before: true },
+  ]);
+  expect(after).toEqual({ list: ["new", 2, null] });
 });
 
 test("invisible characters are found, and ordinary text is not", () => {

@@ -17,6 +17,7 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
   const { path, settings, managedBy, effective, governanceRequest } = namespace;
   const { owner, inherit, historyRetention: retention } = settings.governance;
   const workflow = effective?.workflow;
+  const protectInherited = effective?.protectInherited;
   const lineage = [namespace, ...ancestors];
   const schemas = useSchemas(lineage);
   const grants = lineage.flatMap((each) =>
@@ -44,6 +45,13 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
               ["Warnings", workflow && (workflow.warnings === "deny" ? "Refuse the request" : "Shown to reviewers")],
               ["Channels", channels.filter(Boolean).join(" and ")],
               ["Inheritance", path !== "/" && (inherit === false ? "Off" : "Values, roles and schemas")],
+              [
+                "Inherited values",
+                protectInherited != null &&
+                  (protectInherited
+                    ? "Protected: its approvals and freezes apply"
+                    : "Not protected: changes above bypass its approvals and freezes"),
+              ],
               ["Retention", retention && `${count(retention.versions, "version")}, ${count(retention.days, "day")}`],
               ["Owner", owner && <Visible text={owner} />],
               ["Managed by", managedBy && `ConfigNamespace ${managedBy.kubernetesNamespace}/${managedBy.name}`],

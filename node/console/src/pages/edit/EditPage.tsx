@@ -65,7 +65,7 @@ interface EditorProps {
 function Editor({ namespace, live, hints }: EditorProps): ReactNode {
   const { config } = useLogin();
   const parameters = useQueryParameters();
-  const [{ edits, reason, terms = NO_TERMS, resubmits, isUnsaved }, update] = useUnsent(namespace);
+  const [{ edits, reason, terms = NO_TERMS, resubmits, expectedRevision, isUnsaved }, update] = useUnsent(namespace);
   const configSets = useConfigSets(namespace, config.mode === "kubectl");
   const [focused, setFocused] = useState<string>();
   const [file, setFile] = useState<File | null>(null);
@@ -75,8 +75,8 @@ function Editor({ namespace, live, hints }: EditorProps): ReactNode {
 
   const submission = useMemo((): Submission | undefined => {
     const changes = edits.filter((edit) => !incompleteness(edit)).map(changeOf);
-    return changes.length > 0 ? { namespace, changes, resubmits, ...termsOf(terms) } : undefined;
-  }, [namespace, edits, resubmits, terms]);
+    return changes.length > 0 ? { namespace, changes, resubmits, expectedRevision, ...termsOf(terms) } : undefined;
+  }, [namespace, edits, resubmits, expectedRevision, terms]);
   const [settled] = useDebouncedValue(submission, TYPING_PAUSE_MS);
   const dryRun = useDryRun(settled);
   const preview = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
@@ -154,6 +154,21 @@ function Editor({ namespace, live, hints }: EditorProps): ReactNode {
           />
           <FreezeNotice namespace={namespace} />
           {isUnsaved && <Notice tone="warning">The browser cannot store these edits. Reloading loses them.</Notice>}
+          {expectedRevision !== undefined && (
+            <Notice tone="info" title="These edits restore the whole namespace">
+              <p>
+                They are refused if any of its keys has changed since the first request. In that case restore it again,
+                or submit them as an ordinary change that leaves other keys as they are.
+              </p>
+              <Button
+                size="xs"
+                variant="default"
+                onClick={() => update((current) => ({ ...current, expectedRevision: undefined }))}
+              >
+                Change only these keys
+              </Button>
+            </Notice>
+          )}
           {configSets.map((set) => (
             <ConfigSetNotice key={set.name} set={set} edits={edits} terms={termsOf(terms)} />
           ))}

@@ -61,6 +61,7 @@ function Resubmit({ request }: { request: PublishRequest }): ReactNode {
       reason: current.reason || (reason ?? ""),
       terms: current.terms ?? inputOf(request),
       resubmits: request.undone ? undefined : id,
+      expectedRevision: request.expectedRevision ?? current.expectedRevision,
     }));
     navigate(urls.edit(namespace));
   };

@@ -6,7 +6,7 @@ import { Link } from "wouter";
 import { hasStatus } from "../../api/client";
 import { useRequest } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
-import { Impact, Warnings } from "../../components/consequences";
+import { Consequences, Impact } from "../../components/consequences";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { Facts, NamespaceLink, PageHeader } from "../../components/page";
 import { Principal } from "../../components/Principal";
@@ -15,8 +15,9 @@ import { Empty, ErrorAlert, Notice, Pending } from "../../components/states";
 import { Moment, Time } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
 import { ChangeList } from "../../diff/ChangeList";
-import { changesOf } from "../../diff/changes";
+import { changesOf, requestedChanges } from "../../diff/changes";
 import { CutContext } from "../../diff/cut";
+import { EffectiveChanges } from "../../diff/inherited";
 import { count, shortDigest } from "../../text";
 import { urls } from "../../urls";
 import { Delivery } from "./Delivery";
@@ -94,6 +95,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
           {request.delivery && <Delivery delivery={request.delivery} />}
           <TermsPanel request={request} />
           <CutContext value={addCuts}>
+            {governance && <EffectiveChanges changes={review?.effective ?? []} />}
             <ChangeList
               changes={changes}
               heading={governance ? "Governance change" : count(changes.length, "changed key")}
@@ -138,6 +140,8 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
   const { key, baseVersion, review, governance, state, undone } = request;
   const waiting = state === "Approved" ? review?.waiting : undefined;
   const outdated = key && (review?.lastVersion ?? baseVersion) !== baseVersion ? [key] : (review?.outdatedKeys ?? []);
+  const isOutdated = new Set(outdated);
+  const hasOutdatedDeletion = requestedChanges(request).some((change) => !change.type && isOutdated.has(change.key));
   const loosening = governance?.settings ?? governance?.cluster;
   return (
     <>
@@ -192,7 +196,8 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
               </span>
             ))}
             {outdated.length > MAX_NAMED_KEYS && `and ${outdated.length - MAX_NAMED_KEYS} more `}
-            changed after it was submitted. Approving it publishes nothing and closes it as superseded.
+            changed after it was submitted{hasOutdatedDeletion && ", here or in an ancestor"}. Approving it publishes
+            nothing and closes it as superseded.
           </p>
         </Notice>
       )}
@@ -207,7 +212,12 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
           </ul>
         </Notice>
       )}
-      <Warnings request={request} />
+      {isOpen(state) && request.expectedRevision != null && (
+        <Notice tone="info" title="This request covers the whole namespace">
+          <p>If any of its keys has changed since submission, approving it closes it as superseded.</p>
+        </Notice>
+      )}
+      {isOpen(state) && <Consequences request={request} />}
     </>
   );
 }

@@ -82,7 +82,7 @@ export function ReviewForm({ request, isCut }: { request: PublishRequest; isCut:
       {main === "approve" && !request.governance && effective && effective.workflow.publish !== "manual" && (
         <p className="muted small">
           The change goes live with the last approval{request.publishAt && ", not before its publish time"}
-          {effective.freeze && ", once the freeze has ended"}.
+          {(effective.freeze ?? request.review?.waiting?.reason === "Frozen") && ", once the freeze has ended"}.
         </p>
       )}
     </section>
