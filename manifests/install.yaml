@@ -470,6 +470,12 @@ spec:
                       maxLength: 2048
                       minLength: 1
                       type: string
+                    values:
+                      description: |-
+                        Whether messages about requests show old and new values; secrets never show. Needs cluster version 3. Default:
+                        true in a cluster created at cluster version 3, false in an upgraded one.
+                      nullable: true
+                      type: boolean
                   required:
                   - name
                   - secretRef
@@ -525,6 +531,13 @@ spec:
                     maximum: 16.0
                     minimum: 1.0
                     type: integer
+                  protectInherited:
+                    description: |-
+                      Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
+                      binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
+                      in a cluster created at cluster version 3 and false in an upgraded one.
+                    nullable: true
+                    type: boolean
                   publish:
                     description: |-
                       `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
@@ -1429,6 +1442,13 @@ spec:
                 items:
                   type: string
                 type: array
+              effective:
+                description: '`status.effective` of the request for the last edit: the keys whose old or new value is inherited.'
+                items:
+                  maxLength: 2048
+                  type: string
+                maxItems: 51
+                type: array
               observedGeneration:
                 description: The `metadata.generation` that this status describes.
                 format: int64
@@ -1457,7 +1477,9 @@ spec:
                   description: Something about the change of one key that is probably a mistake.
                   properties:
                     code:
-                      description: '`InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.'
+                      description: |-
+                        `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
+                        `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`.
                       maxLength: 64
                       type: string
                     key:
@@ -1703,6 +1725,13 @@ spec:
                         maximum: 16.0
                         minimum: 1.0
                         type: integer
+                      protectInherited:
+                        description: |-
+                          Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
+                          binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
+                          in a cluster created at cluster version 3 and false in an upgraded one.
+                        nullable: true
+                        type: boolean
                       publish:
                         description: |-
                           `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
@@ -3811,8 +3840,8 @@ spec:
                       type: object
                     expectedVersion:
                       description: |-
-                        The live version that the change is based on; 0 if the key must not exist. Default: the live version at
-                        submission.
+                        The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
+                        the version that deleted the key. Default: the live version at submission.
                       format: int64
                       minimum: 0.0
                       nullable: true
@@ -3888,10 +3917,18 @@ spec:
                 required:
                 - digest
                 type: object
+              expectedRevision:
+                description: |-
+                  The content revision that the config namespace must still have: a later change of any of its keys supersedes the
+                  request. `kubectl confman restore` sets it. Needs cluster version 3. Default: only the request's keys are checked.
+                format: int64
+                minimum: 0.0
+                nullable: true
+                type: integer
               expectedVersion:
                 description: |-
-                  The live version that the change is based on; 0 if the key must not exist. Default: the live version at
-                  submission.
+                  The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
+                  the version that deleted the key. Default: the live version at submission.
                 format: int64
                 minimum: 0.0
                 nullable: true
@@ -4148,8 +4185,8 @@ spec:
                 type: array
               diff:
                 description: |-
-                  The change as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are masked. Truncated at
-                  16 KiB, which the last line then says.
+                  The change of the effective values as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are
+                  masked. Truncated at 16 KiB, which the last line then says.
                 maxLength: 16384
                 nullable: true
                 type: string
@@ -4160,6 +4197,15 @@ spec:
                 maxLength: 71
                 nullable: true
                 type: string
+              effective:
+                description: |-
+                  The keys whose old or new value is inherited, such as `timeout: 30 (from /environments) → 3`. Secrets are masked.
+                  After 50 keys, a last line counts the rest.
+                items:
+                  maxLength: 2048
+                  type: string
+                maxItems: 51
+                type: array
               eligibleApprovers:
                 description: 'Who may approve it, as role subjects such as `group:leads` or `user:bob`: the first 64. Empty once it is decided.'
                 items:
@@ -4167,6 +4213,11 @@ spec:
                   type: string
                 maxItems: 64
                 type: array
+              needsAdmin:
+                description: |-
+                  True while the request is open and would override a descendant's value as `final`. An admin of the config
+                  namespace and of its parent must then be among the approvers.
+                type: boolean
               observedGeneration:
                 description: The `metadata.generation` that this status describes.
                 format: int64
@@ -4406,7 +4457,9 @@ spec:
                   description: Something about the change of one key that is probably a mistake.
                   properties:
                     code:
-                      description: '`InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.'
+                      description: |-
+                        `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
+                        `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`.
                       maxLength: 64
                       type: string
                     key:

@@ -139,6 +139,10 @@ pub struct ConfigSetStatus {
     /// it up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub delivery: Vec<Delivery>,
+    /// `status.effective` of the request for the last edit: the keys whose old or new value is inherited.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 51), inner(length(max = 2048)))]
+    pub effective: Vec<String>,
     /// The warnings of the request for the last edit.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]

@@ -85,11 +85,16 @@ pub struct PublishRequestSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1))]
     pub to_version: Option<i64>,
-    /// The live version that the change is based on; 0 if the key must not exist. Default: the live version at
-    /// submission.
+    /// The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
+    /// the version that deleted the key. Default: the live version at submission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0))]
     pub expected_version: Option<i64>,
+    /// The content revision that the config namespace must still have: a later change of any of its keys supersedes the
+    /// request. `kubectl confman restore` sets it. Needs cluster version 3. Default: only the request's keys are checked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(range(min = 0))]
+    pub expected_revision: Option<i64>,
     /// A change set: 1 to 2000 keys that are published atomically. Use it instead of `key`, `operation` and the value
     /// fields.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -141,6 +146,7 @@ impl PublishRequestSpec {
             draft: None,
             to_version: None,
             expected_version: None,
+            expected_revision: None,
             changes,
             reason: None,
             on_behalf_of: Vec::new(),
@@ -201,8 +207,8 @@ pub struct KeyChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1))]
     pub to_version: Option<i64>,
-    /// The live version that the change is based on; 0 if the key must not exist. Default: the live version at
-    /// submission.
+    /// The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
+    /// the version that deleted the key. Default: the live version at submission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0))]
     pub expected_version: Option<i64>,
@@ -329,11 +335,20 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 2000))]
     pub base_versions: Option<BTreeMap<String, i64>>,
-    /// The change as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are masked. Truncated at
-    /// 16 KiB, which the last line then says.
+    /// The change of the effective values as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are
+    /// masked. Truncated at 16 KiB, which the last line then says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16_384))]
     pub diff: Option<String>,
+    /// The keys whose old or new value is inherited, such as `timeout: 30 (from /environments) → 3`. Secrets are masked.
+    /// After 50 keys, a last line counts the rest.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 51), inner(length(max = 2048)))]
+    pub effective: Vec<String>,
+    /// True while the request is open and would override a descendant's value as `final`. An admin of the config
+    /// namespace and of its parent must then be among the approvers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_admin: bool,
     /// Who may approve it, as role subjects such as `group:leads` or `user:bob`: the first 64. Empty once it is decided.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 600)))]
@@ -407,7 +422,8 @@ pub struct Violation {
 /// Something about the change of one key that is probably a mistake.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
-    /// `InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.
+    /// `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
+    /// `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`.
     #[schemars(length(max = 64))]
     pub code: String,
     /// The key that is changed.

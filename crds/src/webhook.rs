@@ -41,6 +41,10 @@ pub struct Webhook {
         "additionalProperties" = {"type": "string", "minLength": 1, "maxLength": 1024}
     ))]
     pub headers: BTreeMap<String, String>,
+    /// Whether messages about requests show old and new values; secrets never show. Needs cluster version 3. Default:
+    /// true in a cluster created at cluster version 3, false in an upgraded one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub values: Option<bool>,
 }
 
 /// A Secret with the entry `namespace`, the path that it may be used for, also below; the entry `key`, one to four lines

@@ -47,6 +47,11 @@ pub struct Workflow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
     pub max_undo_window: Option<String>,
+    /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
+    /// binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
+    /// in a cluster created at cluster version 3 and false in an upgraded one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protect_inherited: Option<bool>,
 }
 
 /// A period in which nothing is published.

@@ -301,6 +301,13 @@ spec:
                 items:
                   type: string
                 type: array
+              effective:
+                description: '`status.effective` of the request for the last edit: the keys whose old or new value is inherited.'
+                items:
+                  maxLength: 2048
+                  type: string
+                maxItems: 51
+                type: array
               observedGeneration:
                 description: The `metadata.generation` that this status describes.
                 format: int64
@@ -329,7 +336,9 @@ spec:
                   description: Something about the change of one key that is probably a mistake.
                   properties:
                     code:
-                      description: '`InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.'
+                      description: |-
+                        `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
+                        `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`.
                       maxLength: 64
                       type: string
                     key:

@@ -214,6 +214,13 @@ spec:
                         maximum: 16.0
                         minimum: 1.0
                         type: integer
+                      protectInherited:
+                        description: |-
+                          Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
+                          binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
+                          in a cluster created at cluster version 3 and false in an upgraded one.
+                        nullable: true
+                        type: boolean
                       publish:
                         description: |-
                           `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else

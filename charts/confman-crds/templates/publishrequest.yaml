@@ -90,8 +90,8 @@ spec:
                       type: object
                     expectedVersion:
                       description: |-
-                        The live version that the change is based on; 0 if the key must not exist. Default: the live version at
-                        submission.
+                        The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
+                        the version that deleted the key. Default: the live version at submission.
                       format: int64
                       minimum: 0.0
                       nullable: true
@@ -167,10 +167,18 @@ spec:
                 required:
                 - digest
                 type: object
+              expectedRevision:
+                description: |-
+                  The content revision that the config namespace must still have: a later change of any of its keys supersedes the
+                  request. `kubectl confman restore` sets it. Needs cluster version 3. Default: only the request's keys are checked.
+                format: int64
+                minimum: 0.0
+                nullable: true
+                type: integer
               expectedVersion:
                 description: |-
-                  The live version that the change is based on; 0 if the key must not exist. Default: the live version at
-                  submission.
+                  The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
+                  the version that deleted the key. Default: the live version at submission.
                 format: int64
                 minimum: 0.0
                 nullable: true
@@ -427,8 +435,8 @@ spec:
                 type: array
               diff:
                 description: |-
-                  The change as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are masked. Truncated at
-                  16 KiB, which the last line then says.
+                  The change of the effective values as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are
+                  masked. Truncated at 16 KiB, which the last line then says.
                 maxLength: 16384
                 nullable: true
                 type: string
@@ -439,6 +447,15 @@ spec:
                 maxLength: 71
                 nullable: true
                 type: string
+              effective:
+                description: |-
+                  The keys whose old or new value is inherited, such as `timeout: 30 (from /environments) → 3`. Secrets are masked.
+                  After 50 keys, a last line counts the rest.
+                items:
+                  maxLength: 2048
+                  type: string
+                maxItems: 51
+                type: array
               eligibleApprovers:
                 description: 'Who may approve it, as role subjects such as `group:leads` or `user:bob`: the first 64. Empty once it is decided.'
                 items:
@@ -446,6 +463,11 @@ spec:
                   type: string
                 maxItems: 64
                 type: array
+              needsAdmin:
+                description: |-
+                  True while the request is open and would override a descendant's value as `final`. An admin of the config
+                  namespace and of its parent must then be among the approvers.
+                type: boolean
               observedGeneration:
                 description: The `metadata.generation` that this status describes.
                 format: int64
@@ -685,7 +707,9 @@ spec:
                   description: Something about the change of one key that is probably a mistake.
                   properties:
                     code:
-                      description: '`InvalidSyntax`, `TypeChanged`, `NotRenderable` or `TooManyWarnings`.'
+                      description: |-
+                        `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
+                        `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`.
                       maxLength: 64
                       type: string
                     key:

@@ -5,6 +5,9 @@ use confman_translate::text::cut;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use serde::{Deserialize, Deserializer};
 
+/// Condition of a `ConfigNamespace`: whether its effective view matches its schemas. Absent without a schema.
+pub(crate) const SCHEMA_VALID: &str = "SchemaValid";
+
 /// Longest message that is written; Kubernetes takes 32 KiB.
 const MAX_MESSAGE_BYTES: usize = 4096;
 

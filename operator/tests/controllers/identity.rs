@@ -66,7 +66,7 @@ async fn role_sessions_and_cloud_service_accounts_do_not_approve_in_a_new_cluste
     world.decide("sso", &format!("{SSO_DEV}/bob"), Decision::Approve).await;
     world.wait_state("sso", "Published").await;
     let status = world.cluster().await.status.unwrap_or_default();
-    assert_eq!(status.cluster_version, Some(2));
+    assert_eq!(status.cluster_version, Some(3));
     let differs = status
         .conditions
         .iter()

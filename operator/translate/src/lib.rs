@@ -5,6 +5,7 @@ pub mod changes;
 mod cluster;
 pub mod config_set;
 mod identity;
+pub mod inheritance;
 pub mod mac;
 mod namespace;
 pub mod pending;

@@ -148,6 +148,7 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
         warnings,
         default_undo_window,
         max_undo_window,
+        protect_inherited,
     } = given;
     let default_field = format!("{field}.defaultUndoWindow");
     let default_undo_window = terms::window(&default_field, default_undo_window.as_deref())?;
@@ -192,7 +193,7 @@ pub fn workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldErro
             kubernetes: channels.contains(&Channel::Kubernetes),
             http: channels.contains(&Channel::Http),
         }),
-        protect_inherited: None,
+        protect_inherited: *protect_inherited,
     })
 }
 

@@ -46,6 +46,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
         reason: spec.reason.clone(),
         on_behalf_of: spec.on_behalf_of.iter().cloned().collect(),
         terms: super::terms::of_request(spec)?,
+        expected_revision: version("spec.expectedRevision", spec.expected_revision)?,
         ..changes
     })
 }
@@ -240,6 +241,7 @@ mod tests {
             (r#""operation":"Rollback""#, "spec.toVersion"),
             (r#""operation":"Rollback","toVersion":0"#, "spec.toVersion"),
             (r#""operation":"Govern""#, "spec.operation"),
+            (r#""operation":"Delete","expectedRevision":-1"#, "spec.expectedRevision"),
             (r#""operation":"Delete","undoWindow":"soon""#, "spec.undoWindow"),
             (r#""operation":"Delete","undoWindow":"8d""#, "spec.undoWindow"),
             (
@@ -253,6 +255,17 @@ mod tests {
         ] {
             assert_eq!(refused(fields).as_deref(), Some(named), "{fields}");
         }
+    }
+
+    #[test]
+    fn expected_revision_is_stamped_only_when_set() {
+        let stamped = |more: &str| {
+            let json = format!(r#"{{"namespaceRef":{{"name":"n"}},"key":"k","operation":"Delete"{more}}}"#);
+            let spec = serde_json::from_str(&json).expect("a spec");
+            serde_json::to_value(request_spec(&spec).expect("a valid spec")).expect("JSON")
+        };
+        assert_eq!(stamped("").get("expectedRevision"), None);
+        assert_eq!(stamped(r#","expectedRevision":0"#)["expectedRevision"], 0);
     }
 
     #[test]

@@ -28,6 +28,7 @@ fn target(field: &str, path: &str, webhook: &Webhook) -> Result<WebhookTarget, F
         secret_ref: _,
         recursive,
         headers,
+        values,
     } = webhook;
     let wrong = |name: &str, error: &dyn std::fmt::Display| FieldError::new(&format!("{field}.{name}"), error);
     Ok(WebhookTarget {
@@ -42,7 +43,7 @@ fn target(field: &str, path: &str, webhook: &Webhook) -> Result<WebhookTarget, F
         secret: secret_file(path, name).map_err(|error| wrong("name", &error))?,
         recursive: recursive.unwrap_or(false),
         headers: WebhookHeaders::parse(headers.clone()).map_err(|error| wrong("headers", &error))?,
-        values: None,
+        values: *values,
     })
 }
 

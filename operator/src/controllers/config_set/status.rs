@@ -32,6 +32,9 @@ pub(super) fn status(observed: &Observed, plan: &Plan, published: Vec<String>, n
         next.request_state = current.map(str::to_owned).or(last_state);
         let request_status = observed.current.as_ref().and_then(|current| current.status.as_ref());
         next.warnings = request_status.map(|status| status.warnings.clone()).unwrap_or_default();
+        next.effective = request_status
+            .map(|status| status.effective.clone())
+            .unwrap_or_default();
         next.published_keys = published_keys(observed, &old, published);
         // They stay listed while a request for them waits, for the reason of the next edit.
         let differing = observed.live.iter().flat_map(|live| &live.differing);

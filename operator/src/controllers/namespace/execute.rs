@@ -2,7 +2,7 @@
 
 use confman_api::client::{ClientError, CourierClient};
 use confman_api::internal::Outcome;
-use confman_crds::ConfigNamespaceSpec;
+use confman_crds::{ConfigNamespaceSpec, Workflow};
 
 use super::model::{Done, Observed, Plan};
 use crate::error::Error;
@@ -22,9 +22,9 @@ pub(super) async fn execute(
     let (Plan::Declare(releases, command), Some(courier)) = (plan, courier) else {
         return Ok(Done::Nothing);
     };
-    if let Some(field) = field_of_version_2(&observed.object.spec)
+    if let Some((version, field)) = newest_field(&observed.object.spec)
         && let Some((reason, message)) =
-            reach::lacks_version(context, &Names::referred_to_by(&observed.object), 2, field).await?
+            reach::lacks_version(context, &Names::referred_to_by(&observed.object), version, field).await?
     {
         return Ok(Done::Refused(reason.to_owned(), message));
     }
@@ -53,15 +53,64 @@ pub(super) async fn execute(
     Ok(Done::Declared(revision))
 }
 
-/// A field that nodes of cluster version 1 cannot even parse.
-fn field_of_version_2(spec: &ConfigNamespaceSpec) -> Option<&'static str> {
-    if spec.freeze.is_some() {
-        return Some("spec.freeze");
+/// The field that needs the highest cluster version, with that version: older nodes cannot even parse it.
+fn newest_field(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
+    let has = |is_set: fn(&Workflow) -> bool| spec.workflow.as_ref().is_some_and(is_set);
+    let has_values = spec.webhooks.iter().any(|webhook| webhook.values.is_some());
+    let newest_first = [
+        (
+            3,
+            "spec.workflow.protectInherited",
+            has(|it| it.protect_inherited.is_some()),
+        ),
+        (3, "spec.webhooks[].values", has_values),
+        (2, "spec.freeze", spec.freeze.is_some()),
+        (
+            2,
+            "spec.workflow.defaultUndoWindow",
+            has(|it| it.default_undo_window.is_some()),
+        ),
+        (2, "spec.workflow.maxUndoWindow", has(|it| it.max_undo_window.is_some())),
+        (
+            2,
+            "spec.workflow.maxKeysPerRequest",
+            has(|it| it.max_keys_per_request.is_some()),
+        ),
+        (2, "spec.workflow.warnings", has(|it| it.warnings.is_some())),
+    ];
+    let mut fields = newest_first.into_iter();
+    fields.find_map(|(version, field, is_set)| is_set.then_some((version, field)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn newest_field_needs_the_version_that_the_nodes_require() {
+        let hook =
+            json!({"name": "chat", "url": "https://example.com/", "secretRef": {"name": "chat"}, "values": false});
+        for (mut spec, field) in [
+            (json!({"workflow": {}}), None),
+            (
+                json!({"workflow": {"warnings": "deny"}}),
+                Some("spec.workflow.warnings"),
+            ),
+            (
+                json!({"freeze": {}, "webhooks": [hook]}),
+                Some("spec.webhooks[].values"),
+            ),
+            (
+                json!({"freeze": {}, "workflow": {"protectInherited": false}}),
+                Some("spec.workflow.protectInherited"),
+            ),
+        ] {
+            (spec["clusterRef"], spec["path"]) = (json!({"name": "demo"}), Value::from("/a"));
+            let spec: ConfigNamespaceSpec = serde_json::from_value(spec).expect("a spec");
+            let required = confman_translate::settings(&spec).expect("settings").cluster_version();
+            assert_eq!(newest_field(&spec), field.map(|field| (required, field)));
+        }
     }
-    let workflow = spec.workflow.as_ref()?;
-    let default = workflow
-        .default_undo_window
-        .as_ref()
-        .map(|_| "spec.workflow.defaultUndoWindow");
-    default.or(workflow.max_undo_window.as_ref().map(|_| "spec.workflow.maxUndoWindow"))
 }

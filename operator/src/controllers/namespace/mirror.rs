@@ -2,6 +2,7 @@
 
 use confman_api::client::CourierClient;
 use confman_api::projection::{NamespaceStanding, PendingGovernance};
+use confman_api::publish_request::PublishRequestView;
 use confman_crds::{DELIVERED, RefusedReview};
 use confman_translate as translate;
 use confman_translate::terms::FROZEN;
@@ -14,7 +15,7 @@ use super::projection::{self, PROJECTED, Projected};
 use super::webhook::{self, SECRET_NOT_READABLE, WEBHOOKS_READY};
 use crate::controllers::governance;
 use crate::error::Error;
-use crate::runtime::conditions::Wanted;
+use crate::runtime::conditions::{SCHEMA_VALID, Wanted};
 use crate::runtime::context::Context;
 use crate::runtime::signing::Signing;
 
@@ -30,7 +31,6 @@ pub(super) const CONDITIONS: [&str; 7] = [
 ];
 /// Types of those among them that are about what stays as it is while the cluster refuses the object.
 pub(super) const LEFT_ALONE: [&str; 1] = [WEBHOOKS_READY];
-const SCHEMA_VALID: &str = "SchemaValid";
 const ROTATION_DUE: &str = "RotationDue";
 /// Said only of a namespace whose delegation was taken away.
 const DELEGATED: &str = "Delegated";
@@ -50,6 +50,8 @@ pub(super) struct Mirror {
     pub webhooks: Option<Wanted>,
     /// Reviews of looser governance that the cluster refuses.
     pub refused_reviews: Vec<RefusedReview>,
+    /// The request for looser governance, while it is open.
+    pub request: Option<Box<PublishRequestView>>,
     /// Reviews could not be relayed, because admission does not sign.
     pub has_unsigned_reviews: bool,
 }
@@ -103,8 +105,18 @@ pub(super) async fn mirror(
         };
         standing = stands().await?;
     }
+    let request = match &standing.governance {
+        Some(pending) => courier.publish_request(&pending.request_id).await,
+        None => Ok(None),
+    };
+    let request = request
+        .map_err(Error::node("read the governance request"))?
+        .map(Box::new);
     if !has_path {
-        return Ok(Mirror::adopting(standing.governance, refused_reviews));
+        return Ok(Mirror {
+            request,
+            ..Mirror::adopting(standing.governance, refused_reviews)
+        });
     }
     // What the cluster refuses changes nothing: secrets stay as they are, and the ConfigMaps of before follow what is published.
     let is_refused = matches!(done, Done::Refused(..));
@@ -121,6 +133,7 @@ pub(super) async fn mirror(
         webhooks,
         standing: Some(standing),
         is_adopting: false,
+        request,
         has_unsigned_reviews,
         refused_reviews,
     })

@@ -1,10 +1,11 @@
 //! Says in the object's status what came of it.
 
 use confman_api::digest::Digest;
-use confman_api::internal::ConfigNamespace as Declared;
+use confman_api::internal::{ConfigNamespace as Declared, RequestState};
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance};
 use confman_translate::mac::{signed_digest, status_digests};
 use confman_translate::pending::shown;
+use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Resource as _, ResourceExt as _};
 
@@ -58,12 +59,8 @@ pub(super) fn status(
         }
         (Plan::Declare(..), Done::Pending(request)) => {
             // Waiting for people is not `Reconciling`: tools that wait for that would time out.
-            vec![Wanted::new(
-                "GovernancePending",
-                "True",
-                "WaitingForReviews",
-                waits(&observed.object, request, &next),
-            )]
+            let (reason, message) = waits(&observed.object, request, mirror, &next);
+            vec![Wanted::new("GovernancePending", "True", reason, message)]
         }
         (Plan::Declare(..), Done::Refused(reason, message)) => {
             conditions::stalled(reason, advised(&observed.object, reason, message))
@@ -119,18 +116,38 @@ fn not_looked_at(mirror: &Mirror, done: &Done) -> &'static [&'static str] {
     }
 }
 
-fn waits(object: &ConfigNamespace, request: &str, status: &ConfigNamespaceStatus) -> String {
+/// Reason and message of `GovernancePending`.
+fn waits(
+    object: &ConfigNamespace,
+    request: &str,
+    mirror: &Mirror,
+    status: &ConfigNamespaceStatus,
+) -> (&'static str, String) {
+    let view = mirror.request.as_ref();
+    let review = view.and_then(|view| view.review.as_ref());
+    let held = review.and_then(|review| review.waiting.as_ref());
+    if let Some(held) = held.filter(|_| view.is_some_and(|view| view.state == RequestState::Approved)) {
+        let message = format!(
+            "publish request {request} is approved; {}. Until then the old settings apply",
+            held.message
+        );
+        return (FROZEN, message);
+    }
     let what = status.governance.as_ref().map(|pending| {
         let PendingGovernance { digest, loosens, .. } = pending;
         format!(": {loosens}, digest {digest}")
     });
-    format!(
+    let mut parts = vec![format!(
         "{} would be governed less strictly{}. Another admin of it and one of its parent must approve publish request \
          {request}: {}; until then the old settings apply",
         object.spec.path,
         what.unwrap_or_default(),
         how_to_agree(object)
-    )
+    )];
+    let several = review.filter(|review| review.approvals_needed > 1);
+    parts.extend(several.map(|it| format!("{} of {} approvals", it.approvals_counted.len(), it.approvals_needed)));
+    parts.extend(held.map(|held| held.message.clone()));
+    ("WaitingForReviews", parts.join("; "))
 }
 
 /// The stamp that the cluster goes by for the object's path, where the path is not another object's.

@@ -45,6 +45,8 @@ pub(super) async fn observe(seen: &RequestSummary, context: &Context) -> Result<
     let way = way.and_then(|way| way.needs_version(version, "a change set"));
     let has_terms = terms::of_request(&object.spec).is_ok_and(|terms| terms != Terms::default());
     let way = way.and_then(|way| way.needs_version(1 + u16::from(has_terms), "undoWindow, autoUndo or publishAt"));
+    let version = object.spec.expected_revision.map_or(1, |_| 3);
+    let way = way.and_then(|way| way.needs_version(version, "spec.expectedRevision"));
     let revision = way.as_ref().ok().and_then(|way| way.revision);
     let (view, courier) = match way {
         Err((reason, message)) => (View::NotYet(reason, message), None),

@@ -9,6 +9,8 @@ use crate::runtime::backoff::until;
 
 /// What needs somebody's hand, or waits for people, is looked at again after this.
 pub(crate) const AGAIN: Duration = Duration::from_mins(5);
+/// The operator is not told when a descendant's freeze ends, and nothing in the Raft log marks it.
+const WHILE_FROZEN: Duration = Duration::from_mins(1);
 
 /// The delay for a request that the cluster has as `view`; none once nothing more can happen to it.
 pub(super) fn delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
@@ -18,6 +20,7 @@ pub(super) fn delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<D
         return view.undo_until.filter(|_| view.undone.is_none()).and_then(before);
     }
     // Then it may wait for something else: a freeze, or a publisher.
-    let held_until = view.review.as_ref().and_then(|review| review.waiting.as_ref()?.until);
-    Some(held_until.and_then(before).unwrap_or(AGAIN))
+    let held = view.review.as_ref().and_then(|review| review.waiting.as_ref());
+    let delay = held.and_then(|held| held.until.map_or(Some(WHILE_FROZEN), before));
+    Some(delay.unwrap_or(AGAIN))
 }

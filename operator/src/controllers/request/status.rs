@@ -5,7 +5,7 @@ use confman_api::principal::Principal;
 use confman_api::publish_request::StepView;
 use confman_api::warning::Warning;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone, Violation};
-use confman_translate::{changes, terms};
+use confman_translate::{changes, inheritance, terms};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -137,10 +137,12 @@ fn mirror(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     let base_versions = changed.map(|change| (change.key.to_string(), number(change.base_version)));
     status.base_versions = (!request.changes.is_empty()).then(|| base_versions.collect());
     let review = request.review.as_ref();
-    // It is always the same one; but what it was made against may be retained no longer.
+    // The last one stays once the value that it was made against is no longer retained.
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
         status.diff = Some(changes::text(diff, &request.id));
+        status.effective = inheritance::excerpt(&inheritance::lines(request));
     }
+    status.needs_admin = needs_admin(request);
     // The cluster has none for a decided request; the last ones show what the reviewers saw.
     if !request.state.is_final() {
         status.warnings = warnings(&request.warnings);
@@ -209,40 +211,49 @@ fn conditions_of(request: &PublishRequestView) -> Vec<Wanted> {
     wanted
 }
 
+fn needs_admin(request: &PublishRequestView) -> bool {
+    !request.state.is_final() && request.review.as_ref().is_some_and(|review| review.needs_admin)
+}
+
+/// Why approving an open request would publish nothing.
+fn outdated(request: &PublishRequestView) -> Option<String> {
+    let review = request.review.as_ref()?;
+    if let Some(last) = review.last_version.filter(|last| *last != request.base_version) {
+        return Some(format!(
+            "version {last} was published since, and this request is based on version {}: approving it publishes nothing",
+            request.base_version
+        ));
+    }
+    let key = review.outdated_keys.first()?;
+    let change = request.changes.iter().find(|change| change.key == *key);
+    Some(match change.map(|change| change.operation) {
+        None => format!("deleting {key} would now reveal another inherited value, so approving it publishes nothing"),
+        Some(Operation::Delete) => format!(
+            "{key} has a newer version or would now inherit another value, so approving this change set publishes nothing"
+        ),
+        Some(Operation::Put | Operation::Rollback | Operation::Govern) => {
+            format!("{key} has a newer version, so approving this change set publishes nothing")
+        }
+    })
+}
+
 /// What an open request waits for.
 fn waiting(request: &PublishRequestView) -> Wanted {
-    let (counted, required) = approvals(request);
-    let last = request.review.as_ref().and_then(|review| review.last_version);
     let is_approved = request.state == RequestState::Approved;
-    let status = if is_approved { "True" } else { "Unknown" };
-    let outdated = request.review.as_ref().and_then(|review| review.outdated_keys.first());
-    if let Some(key) = outdated {
-        let message = format!(
-            "{key} has a newer version, so approving this change set publishes nothing. Withdraw it and submit it again"
-        );
-        return Wanted::new("Approved", status, "Outdated", message);
-    }
     let held = request.review.as_ref().and_then(|review| review.waiting.as_ref());
-    let (reason, message) = match last {
-        Some(last) if last != request.base_version => {
-            let message = format!(
-                "version {last} was published since, and this request is based on version {}: approving it publishes nothing. Withdraw \
-                 it and submit it again",
-                request.base_version
-            );
-            ("Outdated", message)
-        }
-        Some(_) | None if is_approved && let Some(held) = held => {
-            (held.reason.as_str(), format!("approved; {}", held.message))
-        }
-        Some(_) | None if is_approved => {
+    let (reason, message) = match outdated(request) {
+        Some(why) => ("Outdated", format!("{why}. Withdraw it and submit it again")),
+        None if is_approved && let Some(held) = held => (held.reason.as_str(), format!("approved; {}", held.message)),
+        None if is_approved => {
             let message = "approved; a publisher or admin publishes it, with a review whose decision is Publish";
             ("WaitingForPublisher", message.to_owned())
         }
-        Some(_) | None => {
+        None => {
+            let (counted, required) = approvals(request);
             let mut parts = vec![format!(
                 "{counted} of {required} approvals; status.eligibleApprovers says who can give them"
             )];
+            parts.extend(needs_admin(request).then(|| inheritance::NEEDS_ADMIN.to_owned()));
             parts.extend(terms::describe(terms::of_view(request)));
             parts.extend(
                 held.filter(|held| held.reason == terms::FROZEN)
@@ -251,7 +262,12 @@ fn waiting(request: &PublishRequestView) -> Wanted {
             ("WaitingForReviews", parts.join("; "))
         }
     };
-    Wanted::new("Approved", status, reason, message)
+    Wanted::new(
+        "Approved",
+        if is_approved { "True" } else { "Unknown" },
+        reason,
+        message,
+    )
 }
 
 fn published_reason(request: &PublishRequestView) -> &'static str {

@@ -6,6 +6,8 @@ use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::watch::{AuditAction, ChangeKind, ChangeView};
 use confman_crds::ConfigNamespace;
 
+use crate::runtime::conditions::SCHEMA_VALID;
+
 /// Changes that came together, each place and request once.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Changes {
@@ -17,6 +19,8 @@ pub(super) struct Changes {
     values: BTreeSet<(ConfigKey, NamespacePath)>,
     /// Namespaces with new settings, which may freeze their descendants too.
     governed: BTreeSet<NamespacePath>,
+    /// Namespaces whose settings or `final` keys have changed, or that are gone.
+    rules: BTreeSet<NamespacePath>,
     /// Whether what governs the cluster as a whole has changed: who declares what, among it.
     everywhere: bool,
 }
@@ -30,6 +34,15 @@ impl Changes {
             AuditAction::NamespaceCreated | AuditAction::NamespaceUpdated
         ) {
             self.governed.insert(change.namespace.clone());
+        }
+        if matches!(
+            change.action,
+            AuditAction::NamespaceCreated
+                | AuditAction::NamespaceUpdated
+                | AuditAction::NamespaceDeleted
+                | AuditAction::EntryDescribed
+        ) {
+            self.rules.insert(change.namespace.clone());
         }
         let is_seen_below = ChangeKind::of(change.action) != ChangeKind::Workflow;
         self.places.insert((change.namespace.clone(), is_seen_below));
@@ -61,8 +74,19 @@ impl Changes {
         of_key.map(|(_, namespace)| namespace)
     }
 
+    /// Whether `key` has another value in `path`, an ancestor or a descendant. That changes what a request for it replaces,
+    /// reveals or reaches.
+    pub(super) fn alter_value(&self, key: &str, path: &str) -> bool {
+        is_related(self.changed(key), path)
+    }
+
+    /// Whether `path`, an ancestor or a descendant has other rules. All of them can bind a request for `path`.
+    pub(super) fn alter_rules(&self, path: &str) -> bool {
+        is_related(self.rules.iter(), path)
+    }
+
     /// Whether `path` or one of its ancestors has new settings.
-    pub(super) fn govern(&self, path: &str) -> bool {
+    fn govern(&self, path: &str) -> bool {
         let covers = |governed: &NamespacePath| {
             NamespacePath::parse(path).is_ok_and(|path| path == *governed || path.is_below(governed))
         };
@@ -77,14 +101,19 @@ impl Changes {
         let Ok(path) = NamespacePath::parse(&object.spec.path) else {
             return false;
         };
-        let inherits = object
-            .spec
-            .projections
-            .iter()
-            .any(|projection| projection.effective == Some(true));
+        let mut projections = object.spec.projections.iter();
+        let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
+        let inherits = projections.any(|projection| projection.effective == Some(true))
+            || conditions.any(|condition| condition.type_ == SCHEMA_VALID);
         let mut places = self.places.iter();
         places.any(|(place, is_seen_below)| *place == path || (inherits && *is_seen_below && path.is_below(place)))
     }
+}
+
+/// Whether one of `places` is `path`, an ancestor or a descendant of it.
+fn is_related<'a>(mut places: impl Iterator<Item = &'a NamespacePath>, path: &str) -> bool {
+    let path = NamespacePath::parse(path);
+    path.is_ok_and(|path| places.any(|place| *place == path || place.is_below(&path) || path.is_below(place)))
 }
 
 #[cfg(test)]
@@ -136,6 +165,18 @@ mod tests {
         changes.add(&change("namespace.updated", "/teams", None));
         assert!(changes.concern(&object("/teams/payments", false)) && changes.govern("/teams"));
         assert!(!changes.govern("/teams-b") && !changes.govern("/"));
+    }
+
+    #[test]
+    fn values_and_rules_concern_requests_above_and_below_but_not_beside() {
+        let mut changes = Changes::default();
+        changes.add(&change("config.published", "/teams/payments", None));
+        assert!(!changes.alter_rules("/teams") && !changes.alter_value("colour", "/teams"));
+        changes.add(&change("namespace.deleted", "/teams/payments", None));
+        for (path, is_concerned) in [("/", true), ("/teams/payments/eu", true), ("/teams/orders", false)] {
+            assert_eq!(changes.alter_value("limit", path), is_concerned, "{path}");
+            assert_eq!(changes.alter_rules(path), is_concerned, "{path}");
+        }
     }
 
     #[test]

@@ -18,6 +18,7 @@ use crate::names::Names;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::context::{Happened, Shared};
 use crate::runtime::reach::{self, Reach};
+use crate::uid_map::Forget as _;
 
 /// Changes that follow each other this closely wake once.
 const GATHER: Duration = Duration::from_millis(200);
@@ -139,15 +140,16 @@ impl Stream<'_> {
             if seen.is_final() {
                 return has_moved && seen.undo_until().is_some();
             }
-            let is_outdated = || {
-                let mut places = changes.changed(&seen.spec.key);
-                places.any(|place| self.is_for(seen, |path| path == place.as_str()))
-            };
-            // A freeze may have begun or ended.
-            let is_approved = seen.status.state.as_deref() == Some("Approved");
-            has_moved || is_outdated() || (is_approved && self.is_for(seen, |path| changes.govern(path)))
+            has_moved
+                || self.is_for(seen, |path| {
+                    changes.alter_rules(path) || changes.alter_value(&seen.spec.key, path)
+                })
         };
         for seen in self.context.known.requests.state_filter(concerned) {
+            if self.is_for(&seen, |path| changes.alter_rules(path)) {
+                // A review that was refused under the old rules may count now.
+                self.context.answers.known.forget(&seen.uid().unwrap_or_default());
+            }
             let _ = self.bells.requests.unbounded_send(ObjectRef::from_obj(seen.as_ref()));
         }
     }

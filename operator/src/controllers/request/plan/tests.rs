@@ -363,6 +363,24 @@ fn who_approves_what_is_of_the_past_is_told() {
 }
 
 #[test]
+fn status_asks_for_an_admin_only_while_the_request_is_open() {
+    for (state, is_open) in [(RequestState::PendingReview, true), (RequestState::Withdrawn, false)] {
+        let mut view = known(state, &[(StepKind::Submitted, "ada")]);
+        if let View::Known(request) = &mut view
+            && let Some(review) = &mut request.review
+        {
+            review.needs_admin = true;
+        }
+        let status = status_of(&observed(&[], view));
+        let is_said = status
+            .conditions
+            .iter()
+            .any(|it| it.message.contains("an admin of the namespace"));
+        assert_eq!((status.needs_admin, is_said), (is_open, is_open), "{state}");
+    }
+}
+
+#[test]
 fn a_reviewer_finds_in_status_what_changes_and_who_may_agree() {
     let view = known(RequestState::PendingReview, &[(StepKind::Submitted, "ada")]);
     let View::Known(request) = &view else {
