@@ -9,7 +9,7 @@ use confman_api::publish_request::{ImpactView, KeyChange, PublishRequestView};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_translate as translate;
-use confman_translate::changes;
+use confman_translate::{changes, inheritance};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::value::RawValue;
@@ -18,8 +18,8 @@ use crate::connection::Connection;
 use crate::failure::{Failure, Kind};
 use crate::nodes::{Nodes, value_of};
 use crate::request::{
-    Checked, approvals, asked, check, diff_lines, held, is_final, labelled, operations, outdated, requester, state,
-    subject, undone, who_can_approve,
+    Checked, approvals, asked, check, diff_lines, effective_text, held, is_final, labelled, operations, outdated,
+    requester, state, subject, undone, who_can_approve,
 };
 use crate::table::WAITING;
 use crate::text::plain;
@@ -30,6 +30,8 @@ use crate::warnings;
 pub(crate) struct Difference {
     /// Lines that begin with `-`, `+` or a space. Secrets are masked by the cluster.
     pub(crate) text: String,
+    /// A line for each key whose old or new value is inherited.
+    pub(crate) effective: Vec<String>,
     /// Why there is more than that.
     pub(crate) missing: Option<String>,
 }
@@ -38,11 +40,11 @@ impl Difference {
     /// All of it, if it can be had.
     pub(crate) async fn of(connection: &Connection, object: &PublishRequest) -> Self {
         let shown = Self::in_status(object);
-        if is_final(object) || !changes::is_cut(&shown.text) {
+        if is_final(object) || !(changes::is_cut(&shown.text) || inheritance::is_cut(&shown.effective)) {
             return shown;
         }
         match whole(connection, object).await {
-            Ok(text) => Self { text, missing: None },
+            Ok(whole) => whole,
             Err(failure) => Self {
                 missing: Some(failure.message),
                 ..shown
@@ -67,6 +69,7 @@ impl Difference {
         };
         Self {
             text: diff.or_else(asked_for).unwrap_or_default(),
+            effective: effective_in_status(object).to_vec(),
             missing: None,
         }
     }
@@ -75,6 +78,7 @@ impl Difference {
     pub(crate) fn inverse(self) -> Self {
         Self {
             text: undo_text(&self.text),
+            effective: Vec::new(),
             ..self
         }
     }
@@ -83,7 +87,7 @@ impl Difference {
     pub(crate) fn render(&self) -> String {
         let missing = self.missing.as_ref();
         let missing = missing.map(|why| format!("{WAITING}The rest cannot be shown: {}{WAITING:#}\n", plain(why)));
-        diff_lines(&self.text) + &missing.unwrap_or_default()
+        diff_lines(&self.text) + &effective_text(&self.effective) + &missing.unwrap_or_default()
     }
 }
 
@@ -92,12 +96,17 @@ pub(crate) fn undo_text(text: &str) -> String {
     format!("The undo makes this change:\n{}", changes::inverse(text))
 }
 
-async fn whole(connection: &Connection, object: &PublishRequest) -> Result<String, Failure> {
+/// `status.effective`.
+pub(crate) fn effective_in_status(object: &PublishRequest) -> &[String] {
+    object.status.as_ref().map_or(&[], |status| &status.effective)
+}
+
+async fn whole(connection: &Connection, object: &PublishRequest) -> Result<Difference, Failure> {
     let namespace = connection.config_namespace(&object.spec.namespace_ref.name).await?;
     let checked = check(object, &namespace)?;
     let spec = translate::request_spec(&object.spec).map_err(|error| Kind::Alarm.because(error.to_string()))?;
-    if spec.is_set() {
-        return whole_set(connection, object, &namespace).await;
+    if spec.is_set() || !effective_in_status(object).is_empty() {
+        return whole_from_nodes(connection, object, &namespace).await;
     }
     let (Checked::Content(base), None) = (checked, spec.draft) else {
         return Err(Kind::Refused.because("the value is in the cluster and not in the request"));
@@ -106,7 +115,11 @@ async fn whole(connection: &Connection, object: &PublishRequest) -> Result<Strin
         0 => None,
         version => Some(published(connection, &namespace, &spec.key, version).await?),
     };
-    Ok(changes::whole(before.as_ref(), spec.value.as_ref()))
+    Ok(Difference {
+        text: changes::whole(before.as_ref(), spec.value.as_ref()),
+        effective: Vec::new(),
+        missing: None,
+    })
 }
 
 /// The request as the nodes have it.
@@ -122,17 +135,25 @@ async fn on_nodes(
     found.map_err(|error| nodes.failure("read the request", &error))
 }
 
-/// The diff of a change set, which only the nodes can make.
-async fn whole_set(
+/// The diff of a change set or against an inherited value, which only the nodes can make.
+async fn whole_from_nodes(
     connection: &Connection,
     object: &PublishRequest,
     namespace: &ConfigNamespace,
-) -> Result<String, Failure> {
+) -> Result<Difference, Failure> {
     let found = on_nodes(connection, object, namespace).await?;
     let said = object.status.as_ref().and_then(|status| status.digest.clone());
     let found = found.filter(|found| Some(found.digest.to_string()) == said);
+    let effective = found.as_ref().map(inheritance::lines).unwrap_or_default();
     match found.and_then(|found| found.review?.diff) {
-        Some(diff) if !diff.truncated => Ok(changes::all(&diff)),
+        Some(diff) if !diff.truncated => Ok(Difference {
+            text: changes::all(&diff),
+            effective,
+            missing: None,
+        }),
+        Some(_) if object.spec.keys().count() == 1 => {
+            Err(Kind::Refused.because("the value changes in too many places"))
+        }
         Some(_) => {
             Err(Kind::Refused.because("one of its values changes in too many places; submit that key on its own"))
         }

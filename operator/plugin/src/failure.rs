@@ -29,7 +29,7 @@ pub(crate) enum Kind {
 }
 
 /// Why a command did not do what was asked.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
     pub(crate) kind: Kind,
     pub(crate) message: String,

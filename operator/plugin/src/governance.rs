@@ -6,7 +6,9 @@ use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
 use confman_crds::{
     ClusterRef, ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP, PendingGovernance, RefusedReview, Review,
 };
+use confman_translate::inheritance;
 use confman_translate::pending::is_cut;
+use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde::Serialize;
@@ -16,7 +18,7 @@ use crate::difference::unified;
 use crate::failure::{Failure, Kind};
 use crate::nodes::Nodes;
 use crate::person::Person;
-use crate::request::{diff_lines, labelled};
+use crate::request::{diff_lines, effective_text, labelled};
 use crate::suggested::KUBECTL_CONFMAN;
 use crate::table::{Table, WAITING};
 use crate::text::{excerpt, plain};
@@ -60,6 +62,15 @@ pub(crate) struct Standing<'a> {
     pub(crate) conditions: &'a [Condition],
     /// Digest of the stamp in force.
     stamp: Option<&'a str>,
+}
+
+impl<'a> Standing<'a> {
+    /// Why the pending change does not apply although it is approved.
+    pub(crate) fn held(&self) -> Option<&'a str> {
+        let mut conditions = self.conditions.iter();
+        let held = conditions.find(|it| it.type_ == "GovernancePending" && it.reason == FROZEN)?;
+        Some(&held.message)
+    }
 }
 
 /// How the governance of `path` stands by a status: those of both kinds have the same fields for it.
@@ -137,6 +148,9 @@ pub(crate) struct Waiting {
     /// As a command names it.
     object: String,
     path: String,
+    /// Why it does not apply although it is approved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    held: Option<String>,
     #[serde(flatten)]
     pending: PendingGovernance,
 }
@@ -144,14 +158,15 @@ pub(crate) struct Waiting {
 /// What others have to agree to at `objects`; without `all` only what `person` may have a say in. The cluster has the last word.
 pub(crate) fn waiting<K: Governed>(objects: &[K], person: &Person, all: bool) -> Vec<Waiting> {
     let waits = |object: &K| {
-        let Standing { path, pending, .. } = object.standing();
-        let pending = pending?;
+        let standing = object.standing();
+        let (path, pending, held) = (standing.path, standing.pending?, standing.held());
         let has_a_hand = person.is_among(std::slice::from_ref(&pending.requested_by));
         let has_approved = person.is_among(&pending.approved_by) || pending.accepted_reviews.contains_key(&person.name);
-        let is_their_turn = !has_a_hand && !has_approved;
+        let is_their_turn = !has_a_hand && !has_approved && held.is_none();
         (all || is_their_turn).then(|| Waiting {
             object: object.address(),
             path: path.to_owned(),
+            held: held.map(str::to_owned),
             pending: pending.clone(),
         })
     };
@@ -164,12 +179,19 @@ pub(crate) fn table(waiting: &[Waiting]) -> String {
         return String::new();
     };
     let mut table = Table::new(&["LOOSER GOVERNANCE", "PATH", "REQUESTED BY", "LOOSENS"]);
-    for Waiting { object, path, pending } in waiting {
+    for Waiting {
+        object,
+        path,
+        held,
+        pending,
+    } in waiting
+    {
+        let state = if held.is_some() { "(approved, frozen) " } else { "" };
         table.row([
             object.into(),
             path.into(),
             pending.requested_by.as_str().into(),
-            excerpt(&pending.loosens, 60).into(),
+            excerpt(&format!("{state}{}", pending.loosens), 60).into(),
         ]);
     }
     format!(
@@ -179,12 +201,20 @@ pub(crate) fn table(waiting: &[Waiting]) -> String {
 }
 
 /// What others agree to.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Change {
     /// Everything that gets looser, a line each; as far as the status names it where the nodes were not asked.
     loosens: String,
     /// All that changes, also what does not loosen anything.
     difference: String,
+    /// The effective values that it changes, a line each.
+    effective: Vec<String>,
+    /// Why a new namespace needs approval.
+    reason: String,
+    /// The count, if one approval is not enough.
+    approvals: String,
+    /// The freeze that it waits for.
+    held: String,
     /// Why the nodes do not show it.
     unasked: Option<String>,
     /// Whether something that gets looser is not shown.
@@ -202,10 +232,10 @@ impl Change {
             Ok(found) => Self::checked(&object.address(), pending, &found),
             Err(failure) => Ok(Self {
                 loosens: pending.loosens.clone(),
-                difference: String::new(),
                 unasked: failure.message.lines().next().map(str::to_owned),
                 // They know every request that waits: what the status says is of something else.
                 is_cut: is_cut(pending) || failure.kind == Kind::NotFound,
+                ..Self::default()
             }),
         }
     }
@@ -222,10 +252,23 @@ impl Change {
             let named = change.loosened().iter().map(|each| each.what.as_str());
             named.collect::<Vec<_>>().join("\n")
         });
-        let difference = found.review.as_ref().and_then(|review| review.diff.as_ref());
+        let reason = found.governance.as_ref().and_then(|change| {
+            // The request's reason lists what gets looser; for a new namespace it begins with why.
+            let (why, _) = found.reason.as_ref()?.split_once(&change.loosened().first()?.what)?;
+            why.strip_suffix(": ")
+        });
+        let review = found.review.as_ref();
+        let difference = review.and_then(|review| review.diff.as_ref());
+        let several = review.filter(|review| review.approvals_needed > 1);
+        let approvals = several.map(|it| format!("{} of {}", it.approvals_counted.len(), it.approvals_needed));
+        let held = review.and_then(|review| review.waiting.as_ref());
         Ok(Self {
             loosens: loosened.unwrap_or_default(),
             difference: difference.map(unified).unwrap_or_default(),
+            effective: inheritance::lines(found),
+            reason: reason.unwrap_or_default().to_owned(),
+            approvals: approvals.unwrap_or_default(),
+            held: held.map(|held| held.message.clone()).unwrap_or_default(),
             unasked: None,
             is_cut: false,
         })
@@ -237,7 +280,10 @@ impl Change {
             ("Governance", address.to_owned()),
             ("Path", path.to_owned()),
             ("Requested by", pending.requested_by.clone()),
+            ("Reason", self.reason.clone()),
             ("Loosens", self.loosens.clone()),
+            ("Waiting", self.held.clone()),
+            ("Approvals", self.approvals.clone()),
             ("Approved by", pending.approved_by.join(", ")),
             ("Request", pending.request_id.clone()),
             ("Digest", pending.digest.clone()),
@@ -246,7 +292,7 @@ impl Change {
             let why = plain(why);
             format!("{WAITING}The nodes do not show what else changes: {why}{WAITING:#}\n")
         });
-        text + "\n" + &diff_lines(&self.difference) + &unasked.unwrap_or_default()
+        text + "\n" + &diff_lines(&self.difference) + &effective_text(&self.effective) + &unasked.unwrap_or_default()
     }
 }
 

@@ -35,6 +35,7 @@ const PORT: u16 = 8080;
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Nodes that can be asked.
+#[derive(Clone)]
 pub(crate) struct Nodes {
     pub(crate) client: Client,
     cluster: String,

@@ -9,10 +9,12 @@ use confman_api::publish_request::{Content, KeyChange, change_set_digest, conten
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 use confman_translate as translate;
+use confman_translate::inheritance::NEEDS_ADMIN;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use crate::failure::{Failure, Kind};
+use crate::output::tell;
 use crate::suggested::KUBECTL_CONFMAN;
 use crate::table::{BAD, Cell, GOOD, QUIET, STRONG, Table, WAITING};
 use crate::text::{age, excerpt, plain};
@@ -108,12 +110,14 @@ pub(crate) fn table(requests: &[PublishRequest], now: Timestamp) -> String {
     ]);
     for request in requests {
         let spec = &request.spec;
+        let counted =
+            |status: &PublishRequestStatus| approvals(status) + if status.needs_admin { ", with an admin" } else { "" };
         table.row([
             request.name_any().into(),
             subject(&spec.namespace_ref.name, spec).into(),
             operations(spec).into(),
             state_cell(request),
-            request.status.as_ref().map(approvals).unwrap_or_default().into(),
+            request.status.as_ref().map(counted).unwrap_or_default().into(),
             requester(request).into(),
             asked(request, now).into(),
             excerpt(spec.reason.as_deref().unwrap_or_default(), 40).into(),
@@ -275,9 +279,31 @@ pub(crate) fn why_stalled(status: &PublishRequestStatus) -> Option<String> {
 
 /// `; can be given by …`.
 pub(crate) fn who_can_approve(status: &PublishRequestStatus) -> String {
-    match status.eligible_approvers.as_slice() {
+    let eligible = match status.eligible_approvers.as_slice() {
         [] => String::new(),
         subjects => format!("; {} can approve", subjects.join(", ")),
+    };
+    eligible + &admin_clause(status.needs_admin)
+}
+
+/// What to add to a count of approvals if an admin must be among them.
+pub(crate) fn admin_clause(needs_admin: bool) -> String {
+    if needs_admin {
+        format!("; {NEEDS_ADMIN}")
+    } else {
+        String::new()
+    }
+}
+
+/// The old and new effective values of the keys that involve inheritance; empty if there are none.
+pub(crate) fn effective_text(lines: &[String]) -> String {
+    labelled([("Effective", lines.join("\n"))])
+}
+
+/// Writes [`effective_text`] to standard error.
+pub(crate) fn tell_effective(lines: &[String]) {
+    if !lines.is_empty() {
+        tell(effective_text(lines).trim_end());
     }
 }
 

@@ -23,6 +23,8 @@ pub(crate) struct View {
     /// Name of its `ConfigNamespace`, if this Kubernetes namespace has one.
     object: Option<String>,
     pub(crate) values: BTreeMap<ConfigKey, EffectiveValueView>,
+    /// The nodes that it was read from.
+    pub(crate) nodes: Nodes,
 }
 
 impl View {
@@ -50,8 +52,12 @@ impl View {
         let values = all(async |paging| nodes.client.effective(&path, &paging).await).await;
         let values = values.map_err(|error| nodes.failure(&format!("read {path}"), &error))?;
         let values = values.into_iter().map(|value| (value.key.clone(), value)).collect();
-        let object = None;
-        Ok(Self { path, object, values })
+        Ok(Self {
+            path,
+            object: None,
+            values,
+            nodes: nodes.clone(),
+        })
     }
 
     /// The value of `key`, unless it is inherited.

@@ -58,5 +58,18 @@ async fn a_change_set_is_reviewed_published_and_reverted_as_one_request() {
         0,
         &["0 of 1 approvals"],
     );
-    assert_shows(&approve(), 0, &["-5432", "-\"db-1\""]);
+    // A key that the restore does not list would outlive it.
+    let (restore, _) = run("kubectl confman review --context bob -o json");
+    let restore: serde_json::Value = serde_json::from_str(&restore).expect("JSON");
+    let restore = restore["items"][0]["metadata"]["name"].as_str().expect("a name");
+    assert_shows(&apply("later", "key: later, operation: Put, value: 1"), 0, &[]);
+    let approve_named = |name: &str| terminal.confirms(&format!("kubectl confman approve {name} --context bob"));
+    assert_shows(&approve_named("later"), 0, &["published"]);
+    assert_shows(&approve_named(restore), 3, &["other keys have changed since"]);
+    assert_shows(
+        &run("kubectl confman restore payments --to 2020-01-01T00:00:00Z"),
+        0,
+        &["0 of 1 approvals"],
+    );
+    assert_shows(&approve(), 0, &["-5432", "-\"db-1\"", "3 keys"]);
 }

@@ -28,10 +28,15 @@ impl Cluster {
 
     /// The same with `spec.identity`.
     pub(crate) async fn with_identity(identity: Value) -> Self {
-        Box::pin(Self::start(identity)).await
+        Box::pin(Self::start(identity, Value::Null)).await
     }
 
-    async fn start(identity: Value) -> Self {
+    /// The same with `spec.defaults`.
+    pub(crate) async fn with_defaults(defaults: Value) -> Self {
+        Box::pin(Self::start(Value::Null, defaults)).await
+    }
+
+    async fn start(identity: Value, defaults: Value) -> Self {
         let world = World::empty().await;
         world.bind("confman-view", &["ada", "bob"]).await;
         world.bind("confman-governor", &["bob"]).await;
@@ -42,7 +47,7 @@ impl Cluster {
             json!({"metadata": {"name": "api-keys"}, "stringData": {"ops": Digest::of(KEY.as_bytes()).to_string()}});
         world.api::<Secret>("admin").await.must_create(keys).await;
         let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform", "user:bob", "key:ops"],
-            "identity": identity, "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
+            "identity": identity, "defaults": defaults, "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
         let made = world.create("platform", "confmanclusters", NAME, spec).await;
         made.expect("platform may make clusters");
         let cluster = world.api::<ConfmanCluster>("admin").await;

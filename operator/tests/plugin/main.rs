@@ -6,6 +6,7 @@ mod config_sets;
 mod elsewhere;
 mod governance;
 mod imports;
+mod inheritance;
 mod login;
 mod people;
 mod proxies;

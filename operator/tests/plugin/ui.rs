@@ -154,6 +154,10 @@ async fn the_console_acts_as_the_kubeconfigs_user_for_whoever_has_its_link() {
     bob.decide(deleted, "approve", 409).await;
     assert_eq!(ada.decide(&revert, "withdraw", 200).await["state"], "Withdrawn");
 
+    let restore = ada.submit(json!({"restoreTo": "2020-01-01T00:00:00Z"})).await;
+    assert!(restore["expectedRevision"].is_u64(), "{restore}");
+    assert_eq!(ada.decide(&restore, "withdraw", 200).await["state"], "Withdrawn");
+
     assert_eq!(ada.decide(&request, "undo", 200).await["undone"]["by"], "user:ada");
     let name = request["object"]["name"].as_str().expect("it has an object");
     let object = cluster.world.api::<PublishRequest>("admin").await.must_get(name).await;

@@ -14,12 +14,12 @@ use serde_json::json;
 use super::direct::review::Deciding;
 use super::review::waits_for;
 use crate::connection::{Connection, Object};
-use crate::difference::{Difference, also_changes, describe};
+use crate::difference::{Difference, also_changes, describe, effective_in_status};
 use crate::failure::{Failure, Kind, kubernetes};
 use crate::governance::Address;
 use crate::output::{tell, write};
 use crate::person::Person;
-use crate::request::{Checked, check, is_final, state};
+use crate::request::{Checked, check, is_final, state, tell_effective};
 use crate::suggested::KUBECTL_CONFMAN;
 use crate::table::STRONG;
 use crate::verdict::{self, Decision, Patience};
@@ -99,6 +99,7 @@ async fn run_request(connection: &Connection, consent: &Consent, decision: Decis
     let namespace = connection.config_namespace(&object.spec.namespace_ref.name).await?;
     let digest = agreed(&object, &namespace, consent.digest.as_deref())?;
     if consent.yes {
+        tell_effective(effective_in_status(&object));
         warnings::tell_all(&warnings::of_object(&object));
     } else {
         let difference = Difference::of(connection, &object).await;

@@ -8,6 +8,7 @@ use confman_api::change_set::KeyChangeBody;
 use confman_api::ids::NamespacePath;
 use confman_api::publish_request::{OpenRequestBody, PublishRequestView};
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use confman_translate::inheritance;
 use tokio::time::{sleep, timeout};
 
 use super::submit::{Submit, Until, Wait};
@@ -16,6 +17,7 @@ use crate::failure::{Failure, Kind};
 use crate::nodes::Nodes;
 use crate::output::{Progress, tell};
 use crate::place::Place;
+use crate::request::tell_effective;
 use crate::text::plain;
 use crate::{credential, draft, warnings};
 
@@ -153,6 +155,7 @@ pub(super) async fn submitted(
 ) -> Result<(), Failure> {
     // Only a read tells who can approve. The request is open whether or not that works.
     let mut request = review::read(nodes, opened.id.as_str()).await.unwrap_or(opened);
+    tell_effective(&inheritance::lines(&request));
     warnings::tell_all(&warnings::of_answer(&request.warnings));
     if wait.wait.is_some() && !request.state.is_final() {
         let mut progress = Progress::default();

@@ -1,9 +1,10 @@
-//! `doctor`: checks the installation, the caller's RBAC, admission and identity, and says how to fix what is wrong. It changes
-//! nothing apart from logging in.
+//! `doctor`: checks the installation, the caller's RBAC, admission, identity and inheritance, and says how to fix what is wrong.
+//! It changes nothing apart from logging in.
 
 mod admission;
 mod finding;
 mod identity;
+mod inheritance;
 mod install;
 mod rbac;
 
@@ -13,6 +14,7 @@ use serde_json::json;
 use self::finding::{Finding, Section, Status};
 use crate::connection::Connection;
 use crate::failure::{Failure, Kind};
+use crate::nodes::Nodes;
 use crate::person::Person;
 
 /// Prints every finding, and fails if one of them did.
@@ -21,20 +23,21 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     let person = Person::of(connection).await?;
     let cluster = connection.cluster(None).await;
     let found = cluster.as_ref().ok();
-    let (install, rbac, admission, identity) = tokio::join!(
+    let (install, rbac, admission, (identity, inheritance)) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found)),
         Box::pin(of_cluster(found, async |cluster| admission::check(
             connection, cluster, &person
         )
         .await)),
-        Box::pin(of_cluster(found, async |cluster| identity::check(connection, cluster).await)),
+        Box::pin(of_nodes(connection, found)),
     );
     let sections = [
         ("Install", install),
         ("RBAC", rbac),
         ("Admission", admission),
         ("Identity", identity),
+        ("Inheritance", inheritance),
     ]
     .map(|(name, checks)| Section { name, checks });
     let findings = sections.iter().flat_map(|section| &section.checks);
@@ -54,6 +57,22 @@ async fn of_cluster(
 ) -> Vec<Finding> {
     match cluster {
         Some(cluster) => check(cluster).await,
-        None => vec![Finding::skipped("cluster", "these checks need a ConfmanCluster")],
+        None => without_cluster(),
     }
+}
+
+/// The findings about identity and about inheritance, which share one login.
+async fn of_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> (Vec<Finding>, Vec<Finding>) {
+    let Some(cluster) = cluster else {
+        return (without_cluster(), without_cluster());
+    };
+    let nodes = Nodes::of_cluster(connection, cluster, None).await;
+    (
+        identity::check(nodes.as_ref(), cluster).await,
+        inheritance::check(nodes.as_ref().ok()).await,
+    )
+}
+
+fn without_cluster() -> Vec<Finding> {
+    vec![Finding::skipped("cluster", "these checks need a ConfmanCluster")]
 }

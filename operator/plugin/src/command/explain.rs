@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::connection::Connection;
 use crate::failure::Failure;
-use crate::request::{approvals, held, is_undoable, outdated, requester, state, why_stalled};
+use crate::request::{admin_clause, approvals, held, is_undoable, outdated, requester, state, why_stalled};
 use crate::suggested::{KUBECTL_CONFMAN, for_others};
 use crate::table::STRONG;
 use crate::text::plain;
@@ -123,7 +123,11 @@ fn waiting(object: &PublishRequest, status: &PublishRequestStatus) -> (String, S
         subjects => format!("{}: {} approve {name}", subjects.join(", "), for_others(object)),
     };
     (
-        format!("{name} is pending review: it has {} approvals.", approvals(status)),
+        format!(
+            "{name} is pending review: it has {} approvals{}.",
+            approvals(status),
+            admin_clause(status.needs_admin)
+        ),
         who,
     )
 }
@@ -175,6 +179,17 @@ mod tests {
 
     use super::*;
     use crate::request::example;
+
+    #[test]
+    fn request_with_enough_approvals_but_no_admin_says_what_is_missing() {
+        let status =
+            json!({"state": "PendingReview", "requiredApprovals": 1, "countedApprovals": 1, "needsAdmin": true});
+        let (request, _) = example(&status);
+        let why = explain(&request).why;
+        assert!(why.contains("1 of 1 approvals; an admin of the namespace"), "{why}");
+        let table = crate::request::table(&[request], jiff::Timestamp::UNIX_EPOCH);
+        assert!(table.contains("1 of 1, with an admin"), "{table}");
+    }
 
     #[test]
     fn each_end_is_explained_with_what_to_do() {

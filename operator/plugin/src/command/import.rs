@@ -9,7 +9,7 @@ use confman_api::internal::RequestSpec;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::write::flat;
 use confman_formats::{Entry, Imported};
-use confman_translate::changes;
+use confman_translate::{changes, inheritance};
 use serde_json::json;
 
 use super::direct::{self, Target};
@@ -19,8 +19,9 @@ use crate::failure::{Failure, Kind};
 use crate::files::Files;
 use crate::nodes::{Nodes, value_of};
 use crate::output::{tell, write};
-use crate::request::diff_lines;
+use crate::request::{diff_lines, effective_text};
 use crate::suggested::{KUBECTL_CONFMAN, quoted};
+use crate::text::plain;
 use crate::view::View;
 
 /// Where to, and from what.
@@ -58,7 +59,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         let connection = Connection::open(options)?;
         let view = View::read(&connection, &args.name).await?;
         view.object()?;
-        let Some(changes) = plan(options, args, &view, &imported)? else {
+        let Some(changes) = plan(options, args, &view, &imported).await? else {
             return Ok(());
         };
         check_sizes(&view.path, &changes)?;
@@ -87,24 +88,53 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         }
         failure
     })?;
-    let Some(changes) = plan(options, args, &view, &imported)? else {
+    let Some(changes) = plan(options, args, &view, &imported).await? else {
         return Ok(());
     };
-    let changes = changes.iter().map(|(key, value)| KeyChangeBody {
-        expected_version: Some(view.own_value(key).map_or(0, |live| live.version)),
-        ..KeyChangeBody::of(key.clone(), value.as_ref())
-    });
     let body = ChangeSetBody {
-        changes: Some(changes.collect()),
         reason: about.reason,
         undo_window: about.terms.undo_window,
         auto_undo: about.terms.auto_undo,
         publish_at: about.terms.publish_at,
-        ..ChangeSetBody::new(view.path.clone())
+        ..change_set(&view, &changes)
     };
     let opened = nodes.client.open_change_set(&body).await;
     let opened = opened.map_err(|error| nodes.failure(&format!("import into {}", view.path), &error))?;
     direct::submitted(options, &nodes, opened, args.how.wait).await
+}
+
+fn change_set(view: &View, changes: &Changes) -> ChangeSetBody {
+    let changes = changes.iter().map(|(key, value)| KeyChangeBody {
+        expected_version: Some(view.own_value(key).map_or(0, |live| live.version)),
+        ..KeyChangeBody::of(key.clone(), value.as_ref())
+    });
+    ChangeSetBody {
+        changes: Some(changes.collect()),
+        ..ChangeSetBody::new(view.path.clone())
+    }
+}
+
+/// The keys whose old or new value is inherited, by a dry run: only the nodes know what a deletion reveals.
+async fn preview_effective(view: &View, imported: &Imported, changes: &Changes) -> Vec<String> {
+    let is_inherited = |key| view.values.contains_key(key) && view.own_value(key).is_none();
+    if !changes.iter().any(|(key, value)| value.is_none() || is_inherited(key)) {
+        return Vec::new();
+    }
+    match view.nodes.client.plan_change_set(&change_set(view, changes)).await {
+        Ok(mut planned) => {
+            if let Some(review) = &mut planned.review {
+                review
+                    .effective
+                    .retain(|change| !is_secret(view, imported, &change.key));
+            }
+            inheritance::lines(&planned)
+        }
+        Err(error) => {
+            let failure = view.nodes.failure("show the inherited values", &error);
+            tell(&plain(&format!("warning: {}", failure.message)));
+            Vec::new()
+        }
+    }
 }
 
 /// Refuses values that do not fit into a `PublishRequest` object, and says how else to submit them.
@@ -132,7 +162,7 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
 }
 
 /// Prints the changes, and returns them if they are to be submitted.
-fn plan(options: &Options, args: &Import, view: &View, imported: &Imported) -> Result<Option<Changes>, Failure> {
+async fn plan(options: &Options, args: &Import, view: &View, imported: &Imported) -> Result<Option<Changes>, Failure> {
     let live = |key: &ConfigKey| view.own_value(key).map(value).transpose();
     let mut changes = Changes::new();
     for (key, entry) in &imported.entries {
@@ -149,11 +179,13 @@ fn plan(options: &Options, args: &Import, view: &View, imported: &Imported) -> R
     let (mut diff, mut keys) = (String::new(), BTreeMap::<&str, Vec<&ConfigKey>>::new());
     for (key, after) in &changes {
         let before = live(key)?;
-        let is_secret = is_sensitive(view, key) || imported.entries.get(key).is_some_and(|it| it.is_credential);
-        let lines = if is_secret {
+        let lines = if is_secret(view, imported, key) {
             " a secret value, which is not shown here\n".to_owned()
         } else {
-            changes::whole(before.as_ref(), after.as_ref())
+            let effective = view.values.get(key).map(value).transpose()?;
+            // Overriding an inherited value with the same one adds a key.
+            let replaced = effective.filter(|effective| Some(effective) != after.as_ref());
+            changes::whole(replaced.as_ref(), after.as_ref())
         };
         diff.extend(["@ ", key.as_str(), "\n", &lines]);
         let kind = match (before, after) {
@@ -164,10 +196,16 @@ fn plan(options: &Options, args: &Import, view: &View, imported: &Imported) -> R
         keys.entry(kind).or_default().push(key);
     }
     let is_submitted = !args.dry_run && !changes.is_empty();
+    // A request that is submitted reports them itself.
+    let effective = if args.dry_run {
+        preview_effective(view, imported, &changes).await
+    } else {
+        Vec::new()
+    };
     if !options.output.is_data() {
-        write(&diff_lines(&diff))?;
+        write(&(diff_lines(&diff) + &effective_text(&effective)))?;
     } else if !is_submitted {
-        let summary = json!({"namespace": view.path, "keys": keys, "diff": diff});
+        let summary = json!({"namespace": view.path, "keys": keys, "diff": diff, "effective": effective});
         options.output.print(&summary, String::new)?;
     }
     let count = |kind| keys.get(kind).map_or(0, Vec::len);
@@ -188,6 +226,11 @@ fn value(live: &EffectiveValueView) -> Result<ConfigValue, Failure> {
 
 fn is_sensitive(view: &View, key: &ConfigKey) -> bool {
     view.values.get(key).is_some_and(|live| live.sensitive)
+}
+
+/// Whether the schema or the import takes `key` for a secret.
+fn is_secret(view: &View, imported: &Imported, key: &ConfigKey) -> bool {
+    is_sensitive(view, key) || imported.entries.get(key).is_some_and(|it| it.is_credential)
 }
 
 /// Whether `entry` is what an export of `live` to its format holds, so that a key keeps a type that the format lacks.

@@ -80,7 +80,8 @@ async fn plan_and_submit(
     let nodes = Nodes::of(connection, Some(&namespace.spec.cluster_ref)).await?;
     let plan = nodes.client.plan_change_set(&body).await;
     let plan = plan.map_err(|error| nodes.failure(what, &error))?;
-    let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": changes(&plan)});
+    let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": changes(&plan),
+        "expectedRevision": plan.expected_revision});
     submit(connection, how.about(Some(what)).request(spec)?, how.wait).await
 }
 

@@ -8,9 +8,10 @@ use kube::api::PostParams;
 
 use super::withdraw::delete;
 use crate::connection::Connection;
+use crate::difference::effective_in_status;
 use crate::failure::{Failure, Kind, kubernetes};
 use crate::output::tell;
-use crate::request::{approvals, is_final, is_refused, is_repeated, who_can_approve};
+use crate::request::{approvals, is_final, is_refused, is_repeated, tell_effective, who_can_approve};
 use crate::terms::TermOptions;
 use crate::value::{About, Change};
 use crate::verdict::{self, Told, parse_duration};
@@ -93,6 +94,7 @@ pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wai
     }
     let accepted = Box::pin(open(connection, request)).await?;
     let name = accepted.object.name_any();
+    tell_effective(effective_in_status(&accepted.object));
     warnings::tell_all(&warnings::of_object(&accepted.object));
     let is_open = !is_final(&accepted.object);
     if wait.wait.is_some() && is_open {

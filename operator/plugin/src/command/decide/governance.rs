@@ -81,6 +81,9 @@ fn verdict<K: Governed>(object: &K, person: &Person, decision: Decision, digest:
             return ControlFlow::Break(Err(refusal));
         }
         if decision == Decision::Approve && is_accepted(pending, standing.reviews, person) {
+            if let Some(held) = standing.held() {
+                return ControlFlow::Break(Ok(format!("{address}: {held}")));
+            }
             let sentence =
                 format!("{address}: you approved, and another admin must too; until then the old settings apply");
             return ControlFlow::Break(Ok(sentence));

@@ -13,7 +13,7 @@ use confman_api::value::ValueType;
 use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest, PublishRequestSpec};
 use confman_translate::config_set::{self, Written};
-use confman_translate::{self as translate, changes};
+use confman_translate::{self as translate, changes, inheritance};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -35,7 +35,12 @@ pub(super) struct Planned {
     pub(super) path: Option<NamespacePath>,
     /// From the live values; empty if nothing changes.
     pub(super) diff: String,
+    /// A line for each key whose old or new value is inherited.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) effective: Vec<String>,
     pub(super) approvals_needed: Option<u8>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) needs_admin: bool,
     pub(super) impact: Option<ImpactView>,
     /// Why it would be refused.
     pub(super) errors: Vec<String>,
@@ -217,6 +222,7 @@ async fn ask(
     }
     let body = ChangeSetBody {
         changes: Some(changes.into_iter().map(change_body).collect()),
+        expected_revision: spec.expected_revision,
         undo_window: spec.terms.undo_window,
         auto_undo: spec.terms.auto_undo,
         publish_at: spec.terms.publish_at,
@@ -246,7 +252,15 @@ fn describe(request: PublishRequestView, spec: &RequestSpec, planned: &mut Plann
     }
     let terms = translate::terms::describe(translate::terms::of_view(&request));
     planned.notes.extend(terms.map(|terms| format!("Terms: {terms}.")));
-    let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
+    let review = request.review.as_ref();
+    let held = review.and_then(|review| review.waiting.as_ref());
+    let frozen = held.filter(|held| held.reason == translate::terms::FROZEN);
+    planned
+        .notes
+        .extend(frozen.map(|held| format!("Waiting: {}", code_span(&held.message))));
+    planned.effective = inheritance::lines(&request);
+    planned.needs_admin = review.is_some_and(|review| review.needs_admin);
+    let diff = review.and_then(|review| review.diff.as_ref());
     let heading = request.key.map(|key| format!(" /{key}\n")).unwrap_or_default();
     planned.diff = heading + &diff.map(changes::all).unwrap_or_default();
     if diff.is_some_and(|diff| diff.truncated) {

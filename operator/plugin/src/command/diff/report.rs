@@ -2,7 +2,7 @@
 
 use super::plan::Planned;
 use crate::difference::impact_text;
-use crate::request::diff_lines;
+use crate::request::{admin_clause, diff_lines, effective_text};
 use crate::table::{BAD, STRONG};
 use crate::text::plain;
 use crate::warnings;
@@ -17,13 +17,14 @@ impl Planned {
     }
 
     fn verdict(&self) -> String {
-        match self.approvals_needed {
+        let verdict = match self.approvals_needed {
             _ if !self.errors.is_empty() => "would be refused".to_owned(),
             _ if self.diff.is_empty() => "no changes".to_owned(),
             Some(1) => "needs 1 approval".to_owned(),
             Some(count) => format!("needs {count} approvals"),
             None => "changes".to_owned(),
-        }
+        };
+        verdict + &admin_clause(self.needs_admin && self.errors.is_empty())
     }
 
     fn also_changes(&self) -> Option<String> {
@@ -45,6 +46,7 @@ pub(super) fn text(all: &[Planned]) -> String {
                 .map(|error| format!("{BAD}  {}{BAD:#}\n", plain(error))),
         );
         parts.push(diff_lines(&planned.diff));
+        parts.push(effective_text(&planned.effective));
         parts.push(warnings::text(&warnings::of_answer(&planned.warnings)));
         parts.extend(planned.also_changes().map(|names| format!("Also changes: {names}\n")));
         parts.extend(planned.notes.iter().map(|note| format!("{note}\n")));
@@ -60,6 +62,7 @@ pub(super) fn markdown(all: &[Planned]) -> String {
         parts.extend(fenced("text", &planned.errors.join("\n"), &mut room));
         let warnings = warnings::of_answer(&planned.warnings);
         parts.extend(fenced("text", &warnings.join("\n"), &mut room));
+        parts.extend(fenced("text", &planned.effective.join("\n"), &mut room));
         parts.extend(fenced("diff", &planned.diff, &mut room));
         parts.extend(planned.also_changes().map(|names| format!("Also changes: `{names}`\n")));
         parts.extend(planned.notes.iter().map(|note| format!("{note}\n")));

@@ -6,7 +6,7 @@ use confman_api::client::RequestFilter;
 use confman_api::ids::RequestId;
 use confman_api::internal::RequestState;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
-use confman_translate::{changes, terms};
+use confman_translate::{changes, inheritance, terms};
 use serde_json::json;
 
 use crate::command::decide::{Remark, is_confirmed, is_read, unread};
@@ -15,7 +15,7 @@ use crate::difference::{impact_text, undo_text};
 use crate::failure::{Failure, Kind};
 use crate::nodes::{Nodes, all};
 use crate::output::write;
-use crate::request::{diff_lines, labelled};
+use crate::request::{admin_clause, diff_lines, effective_text, labelled, tell_effective};
 use crate::suggested::KUBECTL_CONFMAN;
 use crate::table::Table;
 use crate::text::{excerpt, plain};
@@ -129,7 +129,11 @@ fn describe(request: &PublishRequestView, decision: Option<Decision>) -> String 
         .key
         .iter()
         .filter(|_| !request.state.is_final() && last_version.is_some_and(|last| last != request.base_version));
-    let outdated = review.iter().flat_map(|review| &review.outdated_keys).chain(moved);
+    let outdated: BTreeSet<_> = review
+        .iter()
+        .flat_map(|review| &review.outdated_keys)
+        .chain(moved)
+        .collect();
     let others = request.contributors.iter().filter(|who| **who != request.requested_by);
     let undo = undone(request).or_else(|| Some(format!("until {}", request.undo_until?)));
     let head = labelled([
@@ -153,11 +157,12 @@ fn describe(request: &PublishRequestView, decision: Option<Decision>) -> String 
         ("Digest", request.digest.to_string()),
     ]);
     let diff = review.and_then(|review| review.diff.as_ref());
-    let mut diff = diff.map(changes::all).unwrap_or_default();
-    if decision == Some(Decision::Undo) {
-        diff = undo_text(&diff);
-    }
-    let diff = diff_lines(&diff);
+    let diff = diff.map(changes::all).unwrap_or_default();
+    let diff = if decision == Some(Decision::Undo) {
+        diff_lines(&undo_text(&diff))
+    } else {
+        diff_lines(&diff) + &effective_text(&inheritance::lines(request))
+    };
     format!(
         "{head}\n{diff}{}",
         warnings::text(&warnings::of_answer(&request.warnings))
@@ -184,10 +189,11 @@ fn approvals(request: &PublishRequestView, unit: &str) -> String {
         review.approvals_counted.len(),
         review.approvals_needed
     );
+    let admin = admin_clause(review.needs_admin && !request.state.is_final());
     if review.eligible_approvers.is_empty() {
-        return counted;
+        return counted + &admin;
     }
-    format!("{counted}; {} can approve", joined(&review.eligible_approvers))
+    format!("{counted}; {} can approve{admin}", joined(&review.eligible_approvers))
 }
 
 /// Where a request stands, in one line.
@@ -268,6 +274,9 @@ pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -
             return Err(Kind::Refused.because("no review was submitted"));
         }
     } else if decision != Decision::Withdraw {
+        if decision != Decision::Undo {
+            tell_effective(&inheritance::lines(&request));
+        }
         warnings::tell_all(&warnings::of_answer(&request.warnings));
     }
     let (client, id, comment) = (&nodes.client, &request.id, given.remark.comment.as_deref());
@@ -280,7 +289,7 @@ pub(in crate::command) async fn decide(options: &Options, given: Deciding<'_>) -
     };
     let what = format!("{} {name}", decision.name().to_lowercase());
     let mut decided = decided.map_err(|error| nodes.failure(&what, &error))?;
-    if decided.state == RequestState::Approved {
+    if !decided.state.is_final() {
         // Only a read tells what it waits for.
         decided = read(&nodes, &name).await.unwrap_or(decided);
     }

@@ -4,11 +4,11 @@ use confman_api::whoami::{CredentialKind, WhoamiView};
 use confman_crds::ConfmanCluster;
 
 use super::finding::{Finding, Status, condition};
-use crate::connection::Connection;
+use crate::failure::Failure;
 use crate::nodes::Nodes;
 
-pub(super) async fn check(connection: &Connection, cluster: &ConfmanCluster) -> Vec<Finding> {
-    let asked = async { Nodes::of_cluster(connection, cluster, None).await?.whoami().await };
+pub(super) async fn check(nodes: Result<&Nodes, &Failure>, cluster: &ConfmanCluster) -> Vec<Finding> {
+    let asked = async { nodes.map_err(Failure::clone)?.whoami().await };
     let mut findings = match asked.await {
         Ok(view) => caller(&view),
         Err(failure) => vec![Finding::of_failure("login", &failure)],

@@ -106,7 +106,7 @@ async fn open(backend: &Backend, body: &ChangeSetBody) -> Result<Option<PublishR
         None => restore::changes(&plan),
     };
     let spec = json!({"namespaceRef": {"name": claim.name}, "changes": changes, "reason": body.reason,
-        "onBehalfOf": body.on_behalf_of});
+        "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision});
     let about = About {
         terms: TermOptions {
             undo_window: body.undo_window,

@@ -1,0 +1,205 @@
+//! Checks that an ancestor cannot change the values of a namespace past its approvals or its freeze.
+
+use std::collections::BTreeMap;
+
+use confman_api::ids::NamespacePath;
+use confman_api::namespace::Workflow;
+use confman_api::namespaces::{EffectiveSettingsView, NamespaceView};
+use serde_json::json;
+
+use super::finding::Finding;
+use crate::nodes::{Nodes, all};
+use crate::suggested::quoted;
+
+const CHECK: &str = "protect-inherited";
+/// Namespaces that get a warning of their own.
+const MAX_NAMED: usize = 10;
+
+/// The namespaces that the caller may read.
+type Readable<'a> = BTreeMap<&'a NamespacePath, (&'a NamespaceView, &'a EffectiveSettingsView)>;
+
+pub(super) async fn check(nodes: Option<&Nodes>) -> Vec<Finding> {
+    let Some(nodes) = nodes else {
+        return vec![Finding::skipped(CHECK, "this check needs the nodes")];
+    };
+    match all(async |paging| nodes.client.namespaces(&paging).await).await {
+        Ok(namespaces) => findings(&namespaces),
+        Err(_) => vec![Finding::skipped(
+            CHECK,
+            "the nodes do not list the config namespaces for you",
+        )],
+    }
+}
+
+fn findings(namespaces: &[NamespaceView]) -> Vec<Finding> {
+    if namespaces.is_empty() {
+        return vec![Finding::skipped(CHECK, "you cannot read any config namespace")];
+    }
+    let readable = namespaces.iter().filter_map(|view| {
+        let effective = view.effective.as_ref().filter(|it| it.protect_inherited.is_some())?;
+        Some((&view.path, (view, effective)))
+    });
+    let readable: Readable<'_> = readable.collect();
+    if readable.is_empty() {
+        return vec![Finding::skipped(
+            CHECK,
+            "protecting inherited values needs cluster version 3",
+        )];
+    }
+    let mut findings = Vec::from_iter(cluster_default(&readable));
+    findings.extend(exposed(&readable));
+    if findings.is_empty() {
+        let message = "approvals and freezes cover inherited values in the namespaces that you can read";
+        findings.push(Finding::ok(CHECK, message));
+    }
+    findings
+}
+
+/// The warning for a cluster whose default is off, unless `/` overrides that.
+fn cluster_default(readable: &Readable<'_>) -> Option<Finding> {
+    let mut settings = readable.values().map(|(_, effective)| effective);
+    settings.find(|it| it.protect_inherited == Some(false) && it.workflow.protect_inherited.is_none())?;
+    let message = "workflow.protectInherited is off at /, as in every cluster from before cluster version 3: approvals and \
+                   freezes do not cover inherited values";
+    let fix = readable.get(&NamespacePath::root()).map_or_else(
+        || "ask an admin of / to set workflow.protectInherited to true there".to_owned(),
+        |(root, effective)| fix(root, effective),
+    );
+    Some(Finding::warning("protect-inherited-default", message).fix(fix))
+}
+
+/// A warning for each exposed namespace, except those that an ancestor's fix covers.
+fn exposed(readable: &Readable<'_>) -> Vec<Finding> {
+    let (mut paths, mut findings) = (Vec::<&NamespacePath>::new(), Vec::new());
+    for (path, (view, effective)) in readable {
+        if effective.protect_inherited == Some(true) || paths.iter().any(|above| path.is_below(above)) {
+            continue;
+        }
+        if let Some(gap) = gap(view, effective, readable) {
+            paths.push(path);
+            let message = format!("{path} {gap}; workflow.protectInherited is off");
+            findings.push(Finding::warning(CHECK, message).fix(fix(view, effective)));
+        }
+    }
+    if findings.len() > MAX_NAMED {
+        let message = format!("the same applies to {} more namespaces", findings.len() - MAX_NAMED);
+        findings.truncate(MAX_NAMED);
+        findings
+            .push(Finding::warning(CHECK, message).fix("set workflow.protectInherited to true at a common ancestor"));
+    }
+    findings
+}
+
+/// Which of a namespace's rules an ancestor lacks.
+fn gap(view: &NamespaceView, effective: &EffectiveSettingsView, readable: &Readable<'_>) -> Option<String> {
+    let needed = approvals(effective.workflow);
+    let needs = format!("needs {needed} approval{}", if needed == 1 { "" } else { "s" });
+    effective.inherits_from.iter().find_map(|ancestor| {
+        let freeze = effective.freeze.as_ref();
+        let above = readable.get(ancestor).map(|(_, above)| above);
+        if freeze.is_some_and(|it| it.namespace.is_below(ancestor)) && above.is_none_or(|it| it.freeze.is_none()) {
+            return Some(format!("is frozen, but inherits from {ancestor}, which is not"));
+        }
+        match above.map(|above| approvals(above.workflow)) {
+            Some(fewer) => {
+                (fewer < needed).then(|| format!("{needs}, but inherits from {ancestor}, which needs {fewer}"))
+            }
+            None => (needed > 0 && view.settings.governance.workflow.is_some())
+                .then(|| format!("{needs}, but inherits from {ancestor}, whose rules you cannot read")),
+        }
+    })
+}
+
+fn approvals(workflow: Workflow) -> u8 {
+    if workflow.require_approval {
+        workflow.min_approvers
+    } else {
+        0
+    }
+}
+
+/// The command or call that turns the protection on and leaves the other rules as they are.
+fn fix(view: &NamespaceView, effective: &EffectiveSettingsView) -> String {
+    let own = view.settings.governance.workflow;
+    // A new workflow would default these two, instead of inheriting them.
+    let inherited = json!({"requireApproval": effective.workflow.require_approval,
+        "minApprovers": effective.workflow.min_approvers});
+    let mut workflow = match (own, &view.managed_by) {
+        (None, _) => inherited,
+        (Some(_), Some(_)) => json!({}),
+        (Some(own), None) => json!(own),
+    };
+    workflow["protectInherited"] = json!(true);
+    let body = json!({"workflow": workflow});
+    match &view.managed_by {
+        Some(claim) => format!(
+            "kubectl -n {} patch confignamespace {} --type merge -p {}",
+            quoted(&claim.kubernetes_namespace),
+            quoted(&claim.name),
+            quoted(&json!({"spec": body}).to_string())
+        ),
+        None => format!(
+            "as an admin of {0}, PUT /api/v1/namespaces{0}:workflow with {body}",
+            view.path
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_api::namespace::Governance;
+    use serde_json::Value;
+
+    use super::*;
+
+    /// A namespace below `/` that needs `approvals`, with `more` in its effective settings.
+    fn namespace(path: &str, approvals: u8, more: &Value) -> NamespaceView {
+        let workflow = json!({"requireApproval": true, "minApprovers": approvals});
+        let ancestors = if path == "/" { json!([]) } else { json!(["/"]) };
+        let mut view = json!({"path": path, "settings": {"governance": Governance::inherited()}, "revision": 1,
+            "createdAt": "2026-01-02T03:04:05.000Z", "createdBy": "user:ada", "updatedAt": "2026-01-02T03:04:05.000Z",
+            "updatedBy": "user:ada", "effective": {"workflow": workflow, "inheritsFrom": ancestors, "protectInherited": false}});
+        view["settings"]["governance"]["workflow"] = workflow;
+        for (name, value) in more.as_object().expect("an object") {
+            view["effective"][name] = value.clone();
+        }
+        serde_json::from_value(view).expect("a namespace")
+    }
+
+    fn messages(namespaces: &[NamespaceView]) -> Vec<String> {
+        let message = |finding| json!(finding)["message"].as_str().expect("text").to_owned();
+        findings(namespaces).into_iter().map(message).collect()
+    }
+
+    #[test]
+    fn upgraded_cluster_is_warned_once_and_for_each_stricter_namespace() {
+        let off = json!({});
+        let found = messages(&[
+            namespace("/", 1, &off),
+            namespace("/cut", 2, &json!({"inheritsFrom": []})),
+            namespace("/frozen", 1, &json!({"freeze": {"namespace": "/frozen"}})),
+            namespace("/protected", 2, &json!({"protectInherited": true})),
+            namespace("/same", 1, &off),
+            namespace("/strict", 2, &off),
+            namespace("/strict/eu", 2, &off),
+        ]);
+        let starts = [
+            "workflow.protectInherited is off at /",
+            "/frozen is frozen, but inherits from /, which is not",
+            "/strict needs 2 approvals, but inherits from /, which needs 1",
+        ];
+        assert_eq!(found.len(), starts.len(), "{found:?}");
+        assert!(
+            found.iter().zip(starts).all(|(found, start)| found.starts_with(start)),
+            "{found:?}"
+        );
+    }
+
+    #[test]
+    fn unreadable_ancestor_is_a_warning_and_an_old_cluster_is_skipped() {
+        let found = messages(&[namespace("/strict", 2, &json!({}))]);
+        assert!(found[1].contains("whose rules you cannot read"), "{found:?}");
+        let found = messages(&[namespace("/", 1, &json!({"protectInherited": null}))]);
+        assert_eq!(found, ["protecting inherited values needs cluster version 3"]);
+    }
+}
