@@ -13,7 +13,7 @@ use confman_node::raft::validate::Judge;
 use confman_node::secrets::Secrets;
 use confman_node::time::now;
 use confman_store::types::{CommittedLeaderId, Entry, LogId};
-use confman_store::{EncodedProposal, StateMachine};
+use confman_store::{EncodedProposal, StateMachine, StateReader};
 use openraft::EntryPayload;
 use openraft::storage::RaftStateMachine as _;
 
@@ -22,29 +22,25 @@ const TOGETHER: u64 = 64;
 const BATCHES: u64 = 1_001;
 const KEYS: u64 = 1_000;
 
-/// A replica that applies what it is given.
-struct Replica {
+/// A leader that validates and applies what it is given, on a real store.
+pub(super) struct Replica {
     judge: Judge,
+    state: StateReader,
     state_machine: StateMachine,
     runtime: tokio::runtime::Runtime,
     index: u64,
+    _directory: tempfile::TempDir,
 }
 
 /// The time of one write of 256 bytes, for each of many batches, under a schema.
 pub(super) fn times() -> Vec<Duration> {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let store = confman_store::open(folder.path(), &confman_store::Options::default()).expect("the store opens");
-    let mut replica = Replica {
-        judge: Judge::new(store.reader.clone(), Secrets::default()),
-        state_machine: store.state_machine,
-        runtime: tokio::runtime::Builder::new_current_thread()
-            .build()
-            .expect("a runtime"),
-        index: 0,
-    };
-    replica.apply(vec![initialise()]);
-    replica.apply(vec![bind_schema()]);
-    let batch = |batch: u64| (batch * TOGETHER..(batch + 1) * TOGETHER).map(put).collect();
+    let mut replica = Replica::new();
+    let namespace = NamespacePath::parse("/bench").expect("a path");
+    let schema = r#"{"additionalProperties":{"type":"string"}}"#;
+    replica.apply(vec![create(&namespace, Some(schema.to_owned()))]);
+    let key = |number: u64| format!("key-{:06}", number % KEYS);
+    let write = |number: u64| put(&namespace, &key(number), &format!("{number:0>256}"));
+    let batch = |batch: u64| (batch * TOGETHER..(batch + 1) * TOGETHER).map(write).collect();
     // Every key has a version before anything counts.
     let warm_up = KEYS / TOGETHER + 1;
     for number in 0..warm_up {
@@ -53,15 +49,41 @@ pub(super) fn times() -> Vec<Duration> {
     let count = u32::try_from(TOGETHER).expect("a small number");
     let times = (warm_up..warm_up + BATCHES).map(|number| replica.apply(batch(number)) / count);
     let times = times.collect();
-    let written = store.reader.applied().map(|position| position.index);
-    assert_eq!(written, Some(replica.index), "everything is applied");
+    let writes = (warm_up + BATCHES) * TOGETHER;
+    assert_eq!(
+        replica.version(&namespace, &key(0)),
+        writes.div_ceil(KEYS),
+        "every write is accepted"
+    );
     times
 }
 
 impl Replica {
-    /// Judges `commands` as the leader does, then measures how long it takes to apply them.
-    fn apply(&mut self, commands: Vec<Command>) -> Duration {
-        let entries: Vec<_> = commands.into_iter().map(|command| self.entry(command)).collect();
+    /// A new cluster without review.
+    pub(super) fn new() -> Self {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let store = confman_store::open(directory.path(), &confman_store::Options::default()).expect("the store opens");
+        let mut replica = Self {
+            judge: Judge::new(store.reader.clone(), Secrets::default()),
+            state: store.reader,
+            state_machine: store.state_machine,
+            runtime: tokio::runtime::Builder::new_current_thread()
+                .build()
+                .expect("a runtime"),
+            index: 0,
+            _directory: directory,
+        };
+        replica.apply(vec![initialise()]);
+        replica
+    }
+
+    /// Validates `commands` as the leader does, then measures how long it takes to apply them.
+    pub(super) fn apply(&mut self, commands: Vec<Command>) -> Duration {
+        let entries = commands.into_iter().map(|command| self.validate(command)).collect();
+        self.commit(entries)
+    }
+
+    pub(super) fn commit(&mut self, entries: Vec<Entry>) -> Duration {
         let entries = futures::stream::iter(entries.into_iter().map(|entry| Ok((entry, None))));
         let began = Instant::now();
         let applied = self.runtime.block_on(self.state_machine.apply(entries));
@@ -69,7 +91,13 @@ impl Replica {
         began.elapsed()
     }
 
-    fn entry(&mut self, command: Command) -> Entry {
+    /// The number of the live version of a key.
+    pub(super) fn version(&self, namespace: &NamespacePath, key: &str) -> u64 {
+        let live = self.state.live(namespace, &ConfigKey::parse(key).expect("a key"));
+        live.expect("the state can be read").map_or(0, |live| live.number)
+    }
+
+    pub(super) fn validate(&mut self, command: Command) -> Entry {
         self.index += 1;
         let mut command = command;
         self.judge.prepare(&mut command).expect("the command is judged");
@@ -93,10 +121,6 @@ fn admin() -> Actor {
     Actor::new(Principal::api_key("bench"))
 }
 
-fn place() -> NamespacePath {
-    NamespacePath::parse("/bench").expect("a path")
-}
-
 fn initialise() -> Command {
     Command::InitialiseCluster(InitialiseCluster {
         cluster_id: ClusterId::parse("3f2504e0-4f89-41d3-9a0c-0305e82c3301").expect("a cluster id"),
@@ -109,34 +133,33 @@ fn initialise() -> Command {
         },
         history_retention: None,
         stamp_key: None,
-        identity: Identity::default(),
+        identity: Identity::default().with_defaults(),
         delegations: Delegations::default(),
-        initial_version: None,
+        initial_version: Some(confman_core::effect::CLUSTER_VERSION),
     })
 }
 
-fn bind_schema() -> Command {
-    let schema = r#"{"additionalProperties":{"type":"string"}}"#;
+pub(super) fn create(path: &NamespacePath, schema: Option<String>) -> Command {
     Command::PutNamespace(PutNamespace {
         actor: admin(),
-        path: place(),
+        path: path.clone(),
         settings: NamespaceSettings::governed(Governance {
-            schema: Some(SchemaBinding::Inline(schema.to_owned())),
+            schema: schema.map(SchemaBinding::Inline),
             ..Governance::inherited()
         }),
         expected_revision: None,
     })
 }
 
-fn put(number: u64) -> Command {
+pub(super) fn put(namespace: &NamespacePath, key: &str, text: &str) -> Command {
     Command::PutEntry(PutEntry {
         actor: Actor {
             ip: Some("10.0.0.1".to_owned()),
             ..admin()
         },
-        namespace: place(),
-        key: ConfigKey::parse(&format!("key-{:06}", number % KEYS)).expect("a key"),
-        value: ConfigValue::from_text(&format!("{number:0>256}")).expect("a value"),
+        namespace: namespace.clone(),
+        key: ConfigKey::parse(key).expect("a key"),
+        value: ConfigValue::from_text(text).expect("a value"),
         expected: Precondition::Any,
         verdict: None,
     })

@@ -1,6 +1,7 @@
 //! What a node decides without disk and network, each beside its goal: docs/reference/benchmarks.md says what the figures mean.
 
 mod applying;
+mod descendants;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hint::black_box;
@@ -30,6 +31,14 @@ fn main() {
     permission("16 namespaces deep, 64 groups", 16, 64);
     let goal = Duration::from_micros(15);
     report("a committed write of 256 bytes, applied", goal, applying::times());
+    for (count, is_cross_key) in [250, 1_000, 4_000].into_iter().flat_map(|it| [(it, false), (it, true)]) {
+        let times = descendants::times(count, is_cross_key);
+        let kind = if is_cross_key { "cross-key" } else { "per-key" };
+        let what = format!("a write above {count} namespaces with 50 {kind} schemas");
+        let goal = Duration::from_micros(200 * count as u64);
+        report(&format!("{what}, validated"), goal, times.validation);
+        report(&format!("{what}, applied"), goal / 10, times.apply);
+    }
 }
 
 /// A new value of a key becomes JSON, its schema comes from the cache, and the change is judged.

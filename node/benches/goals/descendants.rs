@@ -1,0 +1,60 @@
+//! What a change above many namespaces costs: the leader's validation, which runs beside other writes, and apply, which does not.
+
+use std::time::{Duration, Instant};
+
+use confman_core::ids::NamespacePath;
+use serde_json::json;
+
+use crate::applying::{Replica, create, put};
+
+const SCHEMAS: usize = 50;
+/// Keys of the parent, and of each descendant.
+const INHERITED_KEYS: usize = 300;
+const OWN_KEYS: usize = 10;
+const WRITES: usize = 31;
+
+/// The time of each write.
+pub(super) struct Times {
+    pub(super) validation: Vec<Duration>,
+    pub(super) apply: Vec<Duration>,
+}
+
+/// Writes one key that all `descendants` inherit. Each binds one of 50 schemas; an `is_cross_key` one sees its whole view.
+pub(super) fn times(descendants: usize, is_cross_key: bool) -> Times {
+    let mut replica = Replica::new();
+    let path = |text: &str| NamespacePath::parse(text).expect("a path");
+    let (parent, key) = (path("/parent"), |number: usize| format!("key-{number}"));
+    replica.apply(vec![create(&parent, None)]);
+    replica.apply((0..INHERITED_KEYS).map(|it| put(&parent, &key(it), "v")).collect());
+    for number in 0..descendants {
+        let child = path(&format!("/parent/child-{number}"));
+        replica.apply(vec![create(&child, Some(schema(number % SCHEMAS, is_cross_key)))]);
+        replica.apply((1..=OWN_KEYS).map(|it| put(&child, &key(it), "own")).collect());
+    }
+    let (mut validation, mut apply) = (Vec::new(), Vec::new());
+    for number in 0..WRITES {
+        let began = Instant::now();
+        let entry = replica.validate(put(&parent, &key(0), &number.to_string()));
+        validation.push(began.elapsed());
+        apply.push(replica.commit(vec![entry]));
+    }
+    assert_eq!(
+        replica.version(&parent, &key(0)),
+        1 + WRITES as u64,
+        "every write is accepted"
+    );
+    Times { validation, apply }
+}
+
+fn schema(number: usize, is_cross_key: bool) -> String {
+    let mut schema = json!({
+        "properties": {"key-0": {"type": "string", "maxLength": 100 + number}},
+        "additionalProperties": {"type": "string"},
+        "required": ["key-0"],
+    });
+    if is_cross_key {
+        schema["if"] = json!({"properties": {"key-1": {"const": "own"}}});
+        schema["then"] = json!({"required": ["key-2"]});
+    }
+    schema.to_string()
+}
