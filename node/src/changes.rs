@@ -6,6 +6,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::state::StateView as _;
+use confman_core::value::ConfigValue;
 use confman_store::{ReadError, SnapshotView};
 
 /// One key of a request, as its own namespace sees it.
@@ -83,9 +84,21 @@ pub(crate) fn of_request<'r>(
     Ok(KeyResult { key, before, after }.mask_if(change.is_hidden()))
 }
 
-/// The result of a `change` between stored values.
-pub(crate) fn of_stored<'r>(state: &SnapshotView<'_>, change: &'r KeyEffect) -> Result<KeyResult<'r>, ReadError> {
-    let side = |origin: Option<&Origin>| origin.map(|it| stored(state, change.key(), it)).transpose();
+/// The result of a `change` in any view. `new` is the value that the request writes to that key, if any.
+pub(crate) fn of_effect<'r>(
+    state: &SnapshotView<'_>,
+    change: &'r KeyEffect,
+    new: Option<&ConfigValue>,
+) -> Result<KeyResult<'r>, ReadError> {
+    let side = |origin: Option<&Origin>| match origin {
+        Some(origin) if origin.is_new() => Ok(Some(EffectiveValue {
+            namespace: origin.namespace.clone(),
+            version: None,
+            value: new.cloned(),
+            is_secret: false,
+        })),
+        origin => origin.map(|it| stored(state, change.key(), it)).transpose(),
+    };
     Ok(KeyResult {
         key: change.key(),
         before: side(change.before())?,

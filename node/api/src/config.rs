@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::publish_request::WarningSchema;
+use crate::warning_schema::WarningSchema;
 
 /// One published value with its metadata.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -229,7 +229,7 @@ pub struct WrittenView {
     /// Where in the log the live version was written; an equal value makes no new one.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
-    /// Set if the write reached a descendant that requires approval or is frozen, but has no `protectInherited`.
+    /// What the write meant for descendants: `UnprotectedDescendant` and `SecretInDescendant`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,

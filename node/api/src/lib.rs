@@ -31,6 +31,7 @@ pub mod schema;
 pub mod spring;
 pub mod target;
 pub mod validation;
+mod warning_schema;
 pub mod watch;
 pub mod webhook;
 pub mod whoami;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use self::settings::{FreezeSchema, NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
 use confman_core::cluster::ClusterRecord;
-use confman_core::effect;
+use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{
@@ -19,7 +19,7 @@ use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::publish_request::WarningSchema;
+use crate::warning_schema::WarningSchema;
 
 /// One config namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -130,9 +130,9 @@ impl NamespaceView {
     /// Adds the effective settings that depend on `cluster`.
     #[must_use]
     pub fn in_cluster(mut self, cluster: Option<&ClusterRecord>) -> Self {
-        let cluster = cluster.filter(|cluster| cluster.version >= effect::CLUSTER_VERSION);
+        let cluster = cluster.filter(|cluster| cluster.version >= EFFECTIVE_VIEWS);
         if let Some(effective) = &mut self.effective {
-            effective.protect_inherited = cluster.map(|cluster| effective.workflow.protects_inherited(cluster));
+            effective.protect_inherited = cluster.map(|cluster| cluster.protects_inherited(effective.workflow));
         }
         self
     }

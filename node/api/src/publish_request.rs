@@ -20,6 +20,7 @@ use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
 use crate::effective_change::EffectiveChangeView;
+pub use crate::warning_schema::WarningSchema;
 
 // What stamps and approvals bind, for admission and clients.
 pub use confman_core::publish_request::{
@@ -193,21 +194,6 @@ impl WaitingView {
     }
 }
 
-/// Something about the change of one key that is probably a mistake.
-#[derive(ToSchema)]
-#[schema(as = Warning)]
-#[expect(dead_code, reason = "only its schema is used")]
-pub struct WarningSchema {
-    /// `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-    /// `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`. Later versions may add codes.
-    #[schema(example = "InvalidSyntax")]
-    code: String,
-    /// The key that is changed.
-    key: String,
-    /// What is wrong, for people.
-    message: String,
-}
-
 /// What a reviewer needs to know of a request, by the state, the policy and the roles of now.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
@@ -235,12 +221,12 @@ pub struct ReviewView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub outdated_keys: Vec<ConfigKey>,
-    /// The keys whose old or new value is inherited. For an open change of `final` or `inherit`, the first 200 values that it
-    /// changes in the namespace and its descendants.
+    /// The keys whose old or new value is inherited. While the request is open, also the first 200 values that it changes through
+    /// `final` or `inherit`; a descendant is listed only where it differs from the namespace.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub effective: Vec<EffectiveChangeView>,
-    /// True if a value would take effect as `final` over a descendant's own. An admin of the namespace and of its parent must then
-    /// be among the approvers.
+    /// True if publishers may approve, but an admin of the namespace and of its parent must be among the approvers: a value would
+    /// take effect as `final` over a descendant's own, or a change of `final` or `inherit` needs several approvals.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_admin: bool,
     /// Who else sees the change, while the request is open.

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
+use crate::cluster_version::EFFECTIVE_VIEWS;
 use crate::delegation::Delegations;
 use crate::digest::Digest;
 use crate::identity::Identity;
 use crate::ids::{ClusterId, NamespacePath, RequestId, Timestamp};
-use crate::namespace::ConfigNamespace;
+use crate::namespace::{ConfigNamespace, Workflow};
 use crate::principal::Principal;
 
 /// Written once by `InitialiseCluster`; its presence means the cluster is bootstrapped.
@@ -92,7 +93,14 @@ const fn first_version() -> u16 {
 impl ClusterRecord {
     /// The default of `workflow.protectInherited` and of a webhook's `values`. An upgrade changes neither.
     pub fn has_version_3_defaults(&self) -> bool {
-        self.initial_version >= Some(crate::effect::CLUSTER_VERSION)
+        self.initial_version >= Some(EFFECTIVE_VIEWS)
+    }
+
+    /// `protectInherited` of an effective `workflow`, or its default.
+    pub fn protects_inherited(&self, workflow: Workflow) -> bool {
+        workflow
+            .protect_inherited
+            .unwrap_or_else(|| self.has_version_3_defaults())
     }
 
     /// True if an object in `kubernetes_namespace` may declare `path`.

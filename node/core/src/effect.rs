@@ -7,25 +7,20 @@
 mod compute;
 mod fingerprint;
 mod protection;
+mod request;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
-use crate::digest::Digest;
+pub use crate::entry::Origin;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{ConfigNamespace, NamespaceSettings, each, schema_lineage};
+use crate::namespace::{ConfigNamespace, NamespaceSettings};
 use crate::outcome::Rejection;
-use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
-use crate::value::ConfigValue;
+use crate::value::{ConfigValue, ValueType};
+use crate::verdict::Reach;
 
 pub use self::compute::inheriting_descendants;
-pub use self::fingerprint::ReadSet;
 pub use self::protection::is_protected;
-
-/// The cluster version from which rules apply to effective views rather than to a namespace's own keys.
-pub const CLUSTER_VERSION: u16 = 3;
 
 /// Most descendants that may inherit from a namespace whose values are changed.
 pub const MAX_DESCENDANTS: usize = 20_000;
@@ -42,6 +37,15 @@ pub fn too_many_descendants(namespace: &NamespacePath) -> Rejection {
              false on some of them"
         ),
     }
+}
+
+/// True if Spring may merge this value with an override of the same key, instead of replacing it.
+pub fn may_merge(key: &ConfigKey, value: &ConfigValue) -> bool {
+    let extension = key.as_str().rsplit_once('.').map_or("", |(_, extension)| extension);
+    let is_file = ["yaml", "yml", "properties"]
+        .iter()
+        .any(|it| it.eq_ignore_ascii_case(extension));
+    is_file || value.value_type() == ValueType::Json
 }
 
 /// A change to one namespace that can alter effective views. Deleting a namespace is not among them: it has no keys and no
@@ -71,40 +75,6 @@ impl<'a> Edit<'a> {
             Self::Final(..) | Self::Settings(_) | Self::Create => &[],
         };
         values.iter().filter_map(|(key, value)| Some((*key, (*value)?)))
-    }
-
-    /// What publishing `request` in `namespace` would do; none if it cannot alter a view.
-    pub fn of_request(request: &'a PublishRequest, namespace: &ConfigNamespace) -> Option<Self> {
-        match &request.subject {
-            Subject::Key(_) => Some(Self::Values(request.changes().map(|it| (it.key, it.value)).collect())),
-            Subject::Governance(change) => match change.as_ref() {
-                GovernanceChange::Entry { key, meta } => Some(Self::Final(key, meta.is_final)),
-                GovernanceChange::Settings(change) => {
-                    let is_flipped = change.settings.governance.inherit != namespace.settings.governance.inherit;
-                    is_flipped.then_some(Self::Settings(&change.settings))
-                }
-                GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) | GovernanceChange::Cluster(_) => None,
-            },
-        }
-    }
-}
-
-/// Where an effective value is stored.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Origin {
-    /// The namespace that owns the value.
-    pub namespace: NamespacePath,
-    /// Its version there; 0 for the value that the edit writes.
-    pub version: u64,
-    /// Digest of the value.
-    pub digest: Digest,
-}
-
-impl Origin {
-    /// True of the value that the edit writes, which is not stored yet.
-    pub const fn is_new(&self) -> bool {
-        self.version == 0
     }
 }
 
@@ -145,6 +115,10 @@ impl KeyEffect {
         self.before() != self.after()
     }
 
+    fn was_final(&self) -> bool {
+        self.before.as_ref().is_some_and(|before| before.is_final)
+    }
+
     /// True if applications read something else afterwards.
     pub fn changes_value(&self) -> bool {
         self.before().map(|origin| origin.digest) != self.after().map(|origin| origin.digest)
@@ -155,10 +129,12 @@ impl KeyEffect {
 #[derive(Clone, Debug)]
 pub struct ViewEffect {
     namespace: Arc<ConfigNamespace>,
-    /// The namespace and its ancestors, nearest first, with the settings after the edit.
+    /// The namespace and its ancestors, nearest first, with the settings in force.
     lineage: Vec<Arc<ConfigNamespace>>,
-    /// How many of those provide values.
+    /// How many of those provide values after the edit.
     layers: usize,
+    /// Those whose schemas apply after the edit, with their settings of then.
+    schema_owners: Vec<Arc<ConfigNamespace>>,
     /// The keys as the edited namespace sees them, in key order. All views share them.
     shared: Arc<[KeyEffect]>,
     /// By index into `shared`: the keys that a namespace between the edited one and this one owns.
@@ -171,7 +147,7 @@ impl ViewEffect {
         &self.namespace.path
     }
 
-    /// The namespace and its ancestors, nearest first, with the settings after the edit.
+    /// The namespace and its ancestors, nearest first, with the settings in force. Those decide who must approve the edit.
     pub fn lineage(&self) -> &[Arc<ConfigNamespace>] {
         &self.lineage
     }
@@ -183,7 +159,7 @@ impl ViewEffect {
 
     /// The namespaces whose schemas apply to it after the edit, nearest first.
     pub fn schema_owners(&self) -> impl Iterator<Item = &ConfigNamespace> {
-        schema_lineage(each(&self.lineage))
+        self.schema_owners.iter().map(Arc::as_ref)
     }
 
     /// Every key of the edit, in key order.
@@ -219,8 +195,9 @@ pub struct Effect {
     inherited: BTreeMap<ConfigKey, Origin>,
     /// The edited keys that are live and final before or after the edit, except those that it deletes.
     final_keys: Vec<ConfigKey>,
-    /// The descendants with a value of their own that a final key starts to override.
-    overridden: BTreeSet<NamespacePath>,
+    /// The changed keys that a descendant overrides, and that Spring may merge.
+    merged_keys: Vec<ConfigKey>,
+    reach: Reach,
     is_governance: bool,
 }
 
@@ -246,7 +223,9 @@ impl Effect {
     }
 
     fn affects(&self, view: &ViewEffect) -> bool {
-        view.changes().next().is_some() || view.layers().any(|layer| self.overridden.contains(&layer.path))
+        view.changes().next().is_some()
+            || self.reach.merged.contains(view.path())
+            || view.layers().any(|layer| self.reach.overridden.contains(&layer.path))
     }
 
     /// The inherited value that each new override replaces, and that each deletion reveals.
@@ -265,16 +244,21 @@ impl Effect {
 
     /// The descendants with a value of their own that a final key starts to override.
     pub const fn overridden(&self) -> &BTreeSet<NamespacePath> {
-        &self.overridden
+        &self.reach.overridden
     }
 
-    /// Adds the descendants in which the leader found such a value under another spelling.
-    pub fn add_overridden(&mut self, namespaces: &BTreeSet<NamespacePath>) {
-        self.overridden.extend(namespaces.iter().cloned());
+    /// The keys whose old or new value Spring may merge into a descendant's override. Only the leader can tell whether it does.
+    pub fn merged_keys(&self) -> &[ConfigKey] {
+        &self.merged_keys
+    }
+
+    /// Adds the descendants that the leader found by parsing values.
+    pub fn add_reach(&mut self, reach: &Reach) {
+        self.reach.add(reach);
     }
 
     /// True of a change of `final` or `inherit`.
-    pub(crate) const fn is_governance(&self) -> bool {
+    pub const fn is_governance(&self) -> bool {
         self.is_governance
     }
 
@@ -283,17 +267,7 @@ impl Effect {
         let binds_schema = |view: &ViewEffect| view.namespace.settings.governance.schema.is_some();
         self.descendants.iter().any(binds_schema)
             || !self.final_keys().is_empty()
+            || !self.merged_keys.is_empty()
             || (self.is_governance && self.own.schema_owners().next().is_some())
-    }
-
-    /// Digest of the stored values that a change of `final` or `inherit` brings into some view.
-    pub(crate) fn revealed_digest(&self) -> Digest {
-        // A final key may override only other spellings, and then no view of that key changes.
-        let is_revealed = |key: &&KeyEffect| key.changes_value() || !self.final_keys().is_empty();
-        let overrides = self.descendants.iter().flat_map(|view| view.overrides.values());
-        let keys = self.own.keys().filter(is_revealed);
-        let keys = keys.chain(overrides.filter(|key| key.changes_value()));
-        let revealed: BTreeSet<_> = keys.filter_map(|key| Some((&key.key, key.after()?.digest))).collect();
-        Digest::of_canonical(&revealed)
     }
 }

@@ -126,6 +126,25 @@ pub struct VersionHead {
     pub position: LogPosition,
 }
 
+/// Where an effective value is stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Origin {
+    /// The namespace that owns the value.
+    pub namespace: NamespacePath,
+    /// Its version there; 0 for the value that a change writes.
+    pub version: u64,
+    /// Digest of the value.
+    pub digest: Digest,
+}
+
+impl Origin {
+    /// True of the value that a change writes, which is not stored yet.
+    pub const fn is_new(&self) -> bool {
+        self.version == 0
+    }
+}
+
 /// One published value, immutable.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]

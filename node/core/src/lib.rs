@@ -12,6 +12,7 @@ pub mod base64_bytes;
 pub mod canonical_json;
 pub mod causes;
 pub mod cluster;
+pub mod cluster_version;
 pub mod delegation;
 pub mod diff;
 pub mod digest;

@@ -9,15 +9,17 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
-use crate::cluster::ClusterRecord;
+use crate::cluster_version::EFFECTIVE_VIEWS;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::webhook::WebhookTarget;
 
 pub use self::freeze::Freeze;
+pub(crate) use self::lineage::is_new_right;
 pub use self::lineage::{
-    each, effective_channels, effective_retention, effective_workflow, inherited, may, schema_lineage, strongest_role,
+    each, effective_channels, effective_retention, effective_workflow, grants_new, inherited, may, schema_lineage,
+    strongest_role,
 };
 
 /// The label with the total soak time of a namespace's longest rollout. The operator sets it, and nodes refuse an automatic
@@ -215,7 +217,7 @@ impl Workflow {
     pub const fn cluster_version(self) -> u16 {
         let has_undo = self.default_undo_window.is_some() || self.max_undo_window.is_some();
         if self.protect_inherited.is_some() {
-            crate::effect::CLUSTER_VERSION
+            EFFECTIVE_VIEWS
         } else if self.max_keys_per_request.is_some() || self.warnings.is_some() || has_undo {
             2
         } else {
@@ -226,12 +228,6 @@ impl Workflow {
     /// The longest undo window that it allows.
     pub fn longest_undo_window(self) -> Period {
         self.max_undo_window.unwrap_or(Self::MAX_UNDO_WINDOW)
-    }
-
-    /// `protectInherited`, or its default in `cluster`.
-    pub fn protects_inherited(self, cluster: &ClusterRecord) -> bool {
-        self.protect_inherited
-            .unwrap_or_else(|| cluster.has_version_3_defaults())
     }
 
     /// True if a change with a warning is refused.
@@ -371,7 +367,7 @@ impl NamespaceSettings {
     /// The cluster version that they need.
     pub fn cluster_version(&self) -> u16 {
         if self.webhooks.iter().any(|target| target.values.is_some()) {
-            return crate::effect::CLUSTER_VERSION;
+            return EFFECTIVE_VIEWS;
         }
         self.governance.cluster_version()
     }

@@ -35,6 +35,7 @@ impl Approvals {
 pub fn review_action(request: &PublishRequest) -> Action {
     match request.operation() {
         Operation::Put | Operation::Delete | Operation::Rollback => Action::Review,
+        Operation::Govern if request.needs_admin() => Action::Review,
         Operation::Govern => Action::Govern,
     }
 }
@@ -55,6 +56,11 @@ pub(crate) fn is_by_person(identity: &Identity, step: &Step) -> bool {
     identity.check_person(login, &step.groups).is_ok() && identity.may_be_human(&step.actor)
 }
 
+/// True unless a person submitted `request`, by the rules in force now.
+pub(crate) fn is_submitted_by_machine(request: &PublishRequest, identity: &Identity) -> bool {
+    !request.steps.first().is_some_and(|first| is_by_person(identity, first))
+}
+
 /// Counts the approvals of `request`. The policy at submission and the one now must both be met: the stricter is asked
 /// for. Of governance: an admin of the namespace and one of its parent, who may be one person; of `/`, another admin.
 pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
@@ -64,12 +70,17 @@ pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], ide
         let has_admin_of = |lineage| !counted(&|actor| may(each(lineage), actor, Action::Govern)).0.is_empty();
         has_admin_of(lineage) && has_admin_of(above(lineage).unwrap_or(lineage))
     };
+    // Publishers give only the approvals beyond those that every governance change needs.
+    let has_usual_admins = || {
+        let is_admin = |actor: &Actor| {
+            may(each(lineage), actor, Action::Govern)
+                || may(each(above(lineage).unwrap_or(lineage)), actor, Action::Govern)
+        };
+        counted(&is_admin).0.len() > usize::from(is_submitted_by_machine(request, identity))
+    };
     match request.subject {
         Subject::Key(_) => {
-            let now = required_of(
-                lineage,
-                request.steps.first().is_some_and(|first| is_by_person(identity, first)),
-            );
+            let now = required_of(lineage, !is_submitted_by_machine(request, identity));
             let required = request.required_approvals.max(now);
             Approvals {
                 approvers,
@@ -82,7 +93,7 @@ pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], ide
             approvers,
             persons,
             required: request.required_approvals,
-            has_all_sides: has_admins(),
+            has_all_sides: has_admins() && (!request.needs_admin() || has_usual_admins()),
         },
     }
 }

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
-use crate::effect::ReadSet;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::schema::{KeyRules, Violation};
 use crate::warning::Warning;
@@ -43,16 +42,52 @@ pub struct Verdict {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ValidatedViews {
-    /// [`crate::effect::Effect::fingerprint`] at the time.
+    /// The fingerprint of the change's effect at the time.
     pub fingerprint: Digest,
     /// What that covers.
     pub read: ReadSet,
-    /// The descendants with a value that a final key starts or stops to override under another spelling.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub overridden: BTreeSet<NamespacePath>,
-    /// True if a violation is about an immutable key. The list may be cut short, or not say so.
+    /// The descendants that the change reaches in ways that only parsed values show.
+    #[serde(default, skip_serializing_if = "Reach::is_empty")]
+    pub reach: Reach,
+    /// True if a violation is about an immutable or encrypted key, for which undo has no exception. The list of violations may
+    /// be cut short, or not say so.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub changes_immutable: bool,
+    pub forbids_undo: bool,
+}
+
+/// What the leader read besides the edited keys. Writes to anything else do not outdate its verdict.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct ReadSet {
+    /// The namespaces whose schemas relate keys to each other, so that it read the whole of each changed view under them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub cross_key_schemas: BTreeSet<NamespacePath>,
+    /// It read every descendant's keys, to find other spellings of a final key.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub all_descendants: bool,
+}
+
+/// Descendants that a change reaches although they have values of their own.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Reach {
+    /// Those with a value that a final key starts or stops to override, under any spelling.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub overridden: BTreeSet<NamespacePath>,
+    /// Those whose Spring clients get a changed member of an object or a file, which Spring merges with the override.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub merged: BTreeSet<NamespacePath>,
+}
+
+impl Reach {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.overridden.is_empty() && self.merged.is_empty()
+    }
+
+    pub(crate) fn add(&mut self, other: &Self) {
+        self.overridden.extend(other.overridden.iter().cloned());
+        self.merged.extend(other.merged.iter().cloned());
+    }
 }
 
 impl Verdict {

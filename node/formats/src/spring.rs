@@ -6,6 +6,7 @@
 mod files;
 mod flatten;
 mod locks;
+mod merge;
 mod name;
 mod profiles;
 #[cfg(test)]
@@ -22,6 +23,7 @@ use confman_core::value::ConfigValue;
 use self::files::Kind;
 use self::flatten::{Flattener, Properties, Unreadable};
 pub use self::locks::Locks;
+pub use self::merge::ChangedProperties;
 use self::name::Name;
 
 /// A namespace and its own keys.

@@ -13,6 +13,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::delegation::Delegations;
 use confman_core::ids::ClusterId;
 use confman_core::namespace::Workflow;
@@ -187,7 +188,8 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, people: &People) -> anyho
         stamp_key: None,
         identity: people.identity().with_defaults(),
         delegations: Delegations::default(),
-        initial_version: Some(confman_core::effect::CLUSTER_VERSION),
+        // An existing cluster may be at an earlier version, and ignores this command anyway.
+        initial_version: app.reader.state().cluster().is_none().then_some(EFFECTIVE_VIEWS),
     });
     let origin = Origin {
         credential: Credential::Courier,

@@ -12,7 +12,7 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::causes::with_causes;
 use confman_core::cluster::{ClusterRecord, FIRST_VERSION};
-use confman_core::effect;
+use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::ids::ClusterId;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, InitialiseCluster};
@@ -130,7 +130,7 @@ impl Bootstrap {
             if version > FIRST_VERSION {
                 body.identity = body.identity.with_defaults();
             }
-            initial_version = (version >= effect::CLUSTER_VERSION).then_some(effect::CLUSTER_VERSION);
+            initial_version = (version >= EFFECTIVE_VIEWS).then_some(EFFECTIVE_VIEWS);
             let needed = body.identity.cluster_version().max(body.workflow.cluster_version());
             if needed > version {
                 return Err(Problem::from_rejection(Rejection::NewerClusterVersion {

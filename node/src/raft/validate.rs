@@ -23,7 +23,7 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, each, may};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
-use confman_core::proposal::{Command, DescribeEntry, Proposal};
+use confman_core::proposal::{Command, DeclareNamespace, DescribeEntry, Proposal, PutNamespace};
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
@@ -207,6 +207,11 @@ impl Judge {
             Command::UndoRollout(undo) => undo.verdict = self.judge_undo(view, &undo.request_id, None)?,
             Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
                 self.check_schema(view, command)?;
+                if let Command::DeclareNamespace(DeclareNamespace { path, settings, .. })
+                | Command::PutNamespace(PutNamespace { path, settings, .. }) = &*command
+                {
+                    self.check_new_readers(view, command, path, &settings.governance)?;
+                }
             }
             Command::InitialiseCluster(_)
             | Command::RegisterStampKey(_)

@@ -49,8 +49,7 @@ async fn an_undo_restores_secrets_during_a_freeze_and_what_waited_follows_when_i
     let tokens = Tokens::new();
     let cluster = cluster(&tokens).await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
-    let schema =
-        json!({"properties": {"password": {"x-confman-encrypted": true}, "port": {"x-confman-immutable": true}}});
+    let schema = json!({"properties": {"password": {"x-confman-encrypted": true}, "port": {"maximum": 65535}}});
     let governance = json!({"schema": {"inline": schema.to_string()}});
     ada.put("/namespaces/app", json!({"governance": governance}))
         .await

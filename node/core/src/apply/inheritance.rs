@@ -1,7 +1,10 @@
 //! The rules on a change's [`Effect`] in other namespaces. They apply from cluster version 3 on; before that there is no effect.
 
 use crate::access::Action;
-use crate::effect::{self, Edit, Effect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants};
+use crate::cluster::ClusterRecord;
+use crate::cluster_version::EFFECTIVE_VIEWS;
+use crate::effect::{self, Edit, Effect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants, is_protected};
+use crate::entry::Version;
 use crate::namespace::{Channel, each, may};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
@@ -18,17 +21,25 @@ pub(crate) fn effect_of<V: StateView>(
     edit: &Edit<'_>,
     verdict: Option<&Verdict>,
 ) -> Step<Option<Effect>, V> {
-    if context.cluster()?.version < effect::CLUSTER_VERSION {
+    completed(context, verdict, || Effect::of(context.view, lineage, edit))
+}
+
+fn completed<V: StateView>(
+    context: &Context<'_, V>,
+    verdict: Option<&Verdict>,
+    compute: impl FnOnce() -> Result<Option<Effect>, V::Error>,
+) -> Step<Option<Effect>, V> {
+    if context.cluster()?.version < EFFECTIVE_VIEWS {
         return Ok(None);
     }
-    let Some(mut effect) = Effect::of(context.view, lineage, edit).map_err(Stop::Fault)? else {
+    let Some(mut effect) = compute().map_err(Stop::Fault)? else {
         return Ok(None);
     };
     if effect.descendants().len() > MAX_DESCENDANTS {
         Err(effect::too_many_descendants(effect.own().path()))?;
     }
     if let Some(views) = verdict.and_then(|verdict| verdict.views.as_ref()) {
-        effect.add_overridden(&views.overridden);
+        effect.add_reach(&views.reach);
     }
     Ok(Some(effect))
 }
@@ -55,14 +66,7 @@ pub(crate) fn effect_of_request<V: StateView>(
     lineage: &Lineage,
     verdict: Option<&Verdict>,
 ) -> Step<Option<Effect>, V> {
-    let Some(edit) = lineage.first().and_then(|own| Edit::of_request(request, own)) else {
-        return Ok(None);
-    };
-    let mut effect = effect_of(context, lineage, &edit, verdict)?;
-    if let Some((effect, recorded)) = effect.as_mut().zip(request.inheritance.as_ref()) {
-        effect.add_overridden(&recorded.overridden);
-    }
-    Ok(effect)
+    completed(context, verdict, || request.effect(context.view, lineage))
 }
 
 /// Whether a refusal may name `view`. One for a stamped user goes into an object's status, which other people can read.
@@ -91,21 +95,18 @@ pub(crate) fn final_override(effect: &Effect, caller: Option<&Caller>) -> Option
     ))
 }
 
-/// Why `effect` needs a request although the edited namespace allows it without one. An `is_rollback` needs none where
-/// rollbacks are instant.
-pub(crate) fn review_needed<V: StateView>(
-    context: &Context<'_, V>,
-    effect: &Effect,
-    caller: &Caller,
-    is_rollback: bool,
-) -> Result<Option<String>, Rejection> {
-    let reviews = |view: &&ViewEffect| view.required_approvals() > 0;
-    let mut reviewing = effect.protected(context.cluster()?).filter(reviews);
-    let protected = reviewing.find(|view| !(is_rollback && view.workflow().rolls_back_at_once()));
-    Ok(final_override(effect, Some(caller)).or_else(|| {
-        let name = name(protected?, Some(caller));
-        Some(format!("{name} inherits this key and has workflow.protectInherited"))
-    }))
+/// True if an instant rollback to `version` needs a request after all. It may only bring back what the protected namespaces that
+/// it changes have had approved, which an inherited value or a version with too few approvals is not.
+pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster: &ClusterRecord) -> bool {
+    let reveals = |view: &ViewEffect| view.changes().any(|it| it.after().is_some_and(|after| !after.is_new()));
+    let own = effect.own();
+    let objects = |view: &ViewEffect| {
+        let required = usize::from(view.required_approvals());
+        required > 0 && (!view.workflow().rolls_back_at_once() || version.approvers.len() < required || reveals(view))
+    };
+    !effect.overridden().is_empty()
+        || (own.required_approvals() > 0 && is_protected(own.lineage(), cluster) && reveals(own))
+        || effect.protected(cluster).any(objects)
 }
 
 /// Refuses a write without a request whose `effect` needs one.
@@ -117,7 +118,12 @@ pub(crate) fn check_needs_no_review<V: StateView>(
     let Some(effect) = effect else {
         return Ok(());
     };
-    review_needed(context, effect, caller, false)?.map_or(Ok(()), |cause| {
+    let mut protected = effect.protected(context.cluster()?);
+    let cause = final_override(effect, Some(caller)).or_else(|| {
+        let name = name(protected.find(|view| view.required_approvals() > 0)?, Some(caller));
+        Some(format!("{name} inherits it and has workflow.protectInherited"))
+    });
+    cause.map_or(Ok(()), |cause| {
         Err(Rejection::ApprovalRequired {
             namespace: effect.own().path().clone(),
             cause,

@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Edit, Effect, KeyEffect, Origin, Resolved, ViewEffect};
+use super::{Edit, Effect, KeyEffect, Origin, Resolved, ViewEffect, may_merge};
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{ConfigNamespace, each, inherited};
+use crate::namespace::{ConfigNamespace, each, inherited, schema_lineage};
 use crate::state::StateView;
 use crate::value::ConfigValue;
+use crate::verdict::Reach;
 
-/// Up to this many keys are looked up one by one. For more, listing a namespace's keys is cheaper.
-const MAX_POINT_LOOKUPS: usize = 8;
+/// Listing about this many keys costs as much as looking one up, and starting a listing as much as this many lookups.
+const LISTED_PER_LOOKUP: usize = 8;
 
 /// The descendants of `path` that inherit its values, in path order: a namespace comes before those below it.
 pub fn inheriting_descendants<V: StateView>(
@@ -37,16 +38,17 @@ impl Effect {
         let Some((namespace, ancestors)) = lineage.split_first() else {
             return Ok(None);
         };
-        let (mut effect, becomes_final) = own_effect(view, namespace, ancestors, edit)?;
+        let (mut effect, becomes_final) = own_effect(view, namespace, ancestors, edit, true)?;
         // A new namespace has no keys, so those below it see what they saw.
         if !matches!(edit, Edit::Create) {
             effect.add_descendants(view, &becomes_final)?;
+            effect.merged_keys = effect.find_merged_keys(view, edit)?;
         }
         Ok(Some(effect))
     }
 
     /// The effect on that namespace alone. Without `inherits_values` its view has only its own keys, which is what schemas see
-    /// before [`super::CLUSTER_VERSION`].
+    /// before cluster version 3.
     pub fn on_own_view<V: StateView>(
         view: &V,
         lineage: &[Arc<ConfigNamespace>],
@@ -56,9 +58,33 @@ impl Effect {
         let Some((namespace, ancestors)) = lineage.split_first() else {
             return Ok(None);
         };
-        let (mut effect, _) = own_effect(view, namespace, if inherits_values { ancestors } else { &[] }, edit)?;
-        effect.own.lineage.splice(1.., ancestors.iter().cloned());
-        Ok(Some(effect))
+        Ok(Some(own_effect(view, namespace, ancestors, edit, inherits_values)?.0))
+    }
+
+    fn find_merged_keys<V: StateView>(&self, view: &V, edit: &Edit<'_>) -> Result<Vec<ConfigKey>, V::Error> {
+        let overridden = self.descendants.iter().flat_map(|it| it.overrides.keys());
+        let overridden: BTreeSet<usize> = overridden.copied().collect();
+        if overridden.is_empty() || self.is_governance {
+            return Ok(Vec::new());
+        }
+        let new_values: BTreeMap<_, _> = edit.new_values().collect();
+        let mut merged = Vec::new();
+        for change in overridden.into_iter().filter_map(|index| self.own.shared.get(index)) {
+            let mut is_merged = new_values
+                .get(&change.key)
+                .is_some_and(|new| may_merge(&change.key, new));
+            if let Some(old) = change
+                .before()
+                .filter(|it| !is_merged && it.namespace == *self.own.path())
+            {
+                let old = view.version(&old.namespace, &change.key, old.version)?;
+                is_merged = old
+                    .and_then(|it| it.value)
+                    .is_some_and(|old| may_merge(&change.key, &old));
+            }
+            merged.extend(is_merged.then(|| change.key.clone()));
+        }
+        Ok(merged)
     }
 
     fn add_descendants<V: StateView>(&mut self, view: &V, becomes_final: &BTreeSet<usize>) -> Result<(), V::Error> {
@@ -74,7 +100,7 @@ impl Effect {
             let mut overrides = Arc::clone(&parent.overrides);
             for (index, own) in stored(view, &namespace.path, &keys)? {
                 if becomes_final.contains(&index) {
-                    self.overridden.insert(namespace.path.clone());
+                    self.reach.overridden.insert(namespace.path.clone());
                 }
                 if let Some(above) = parent.overrides.get(&index).or(parent.shared.get(index)) {
                     let key = KeyEffect {
@@ -85,7 +111,9 @@ impl Effect {
                     Arc::make_mut(&mut overrides).insert(index, key);
                 }
             }
+            let own_schema = Some(namespace).filter(|it| it.settings.governance.schema.is_some());
             let child = ViewEffect {
+                schema_owners: own_schema.into_iter().chain(&parent.schema_owners).cloned().collect(),
                 namespace: Arc::clone(namespace),
                 lineage: std::iter::once(namespace).chain(&parent.lineage).cloned().collect(),
                 layers: parent.layers + 1,
@@ -113,6 +141,7 @@ fn own_effect<V: StateView>(
     namespace: &Arc<ConfigNamespace>,
     ancestors: &[Arc<ConfigNamespace>],
     edit: &Edit<'_>,
+    inherits_values: bool,
 ) -> Result<(Effect, BTreeSet<usize>), V::Error> {
     let edited = match edit {
         Edit::Settings(settings) => Arc::new(ConfigNamespace {
@@ -123,7 +152,7 @@ fn own_effect<V: StateView>(
     };
     let inherits_before = namespace.settings.governance.inherit && !matches!(edit, Edit::Create);
     let inherits_after = edited.settings.governance.inherit;
-    let providers = inherited(each(ancestors)).filter(|_| inherits_before || inherits_after);
+    let providers = inherited(each(ancestors)).filter(|_| inherits_values && (inherits_before || inherits_after));
     let providers: Vec<&ConfigNamespace> = providers.collect();
     let edits = key_edits(view, &providers, edit)?;
     let keys: Vec<&ConfigKey> = edits.keys().collect();
@@ -155,10 +184,15 @@ fn own_effect<V: StateView>(
             after: resolve(above.filter(|_| inherits_after), change.after),
         });
     }
+    let after = std::iter::once(&edited).chain(ancestors);
+    let owners: Vec<_> = schema_lineage(after.clone().map(Arc::as_ref))
+        .map(|it| &it.path)
+        .collect();
     let effect = Effect {
         own: ViewEffect {
-            lineage: std::iter::once(&edited).chain(ancestors).cloned().collect(),
-            namespace: edited,
+            namespace: Arc::clone(namespace),
+            lineage: std::iter::once(namespace).chain(ancestors).cloned().collect(),
+            schema_owners: after.filter(|it| owners.contains(&&it.path)).cloned().collect(),
             layers: 1 + if inherits_after { providers.len() } else { 0 },
             shared: shared.into(),
             overrides: Arc::default(),
@@ -166,7 +200,8 @@ fn own_effect<V: StateView>(
         descendants: Vec::new(),
         inherited,
         final_keys,
-        overridden: BTreeSet::new(),
+        merged_keys: Vec::new(),
+        reach: Reach::default(),
         is_governance: !matches!(edit, Edit::Values(_)),
     };
     Ok((effect, becomes_final))
@@ -268,11 +303,10 @@ fn stored<V: StateView>(
     namespace: &NamespacePath,
     keys: &[&ConfigKey],
 ) -> Result<Vec<(usize, Resolved)>, V::Error> {
-    let listed = (keys.len() > MAX_POINT_LOOKUPS).then(|| view.list_keys(namespace, keys.len()));
+    let limit = keys.len().saturating_mul(LISTED_PER_LOOKUP);
+    let listed = (keys.len() > LISTED_PER_LOOKUP).then(|| view.list_keys(namespace, limit));
     let candidates: Vec<usize> = match listed.transpose()? {
-        Some(listed) if listed.len() < keys.len() => {
-            listed.iter().filter_map(|key| keys.binary_search(&key).ok()).collect()
-        }
+        Some(listed) if listed.len() < limit => listed.iter().filter_map(|key| keys.binary_search(&key).ok()).collect(),
         Some(_) | None => (0..keys.len()).collect(),
     };
     let mut found = Vec::new();

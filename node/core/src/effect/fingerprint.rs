@@ -5,24 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::{Effect, KeyEffect, Resolved};
 use crate::digest::Digest;
-use crate::ids::NamespacePath;
 use crate::state::StateView;
-
-/// What the leader read besides the edited keys. Writes to anything else do not outdate its verdict.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-pub struct ReadSet {
-    /// The namespaces whose schemas relate keys to each other, so that it read the whole of each changed view under them.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub cross_key_schemas: BTreeSet<NamespacePath>,
-    /// It read every descendant's keys, to find other spellings of a final key.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub all_descendants: bool,
-}
+use crate::verdict::ReadSet;
 
 /// The bytes that are hashed. They are part of the log format: changing them needs a new cluster version.
 #[derive(Default)]
@@ -59,7 +45,7 @@ impl Effect {
         self.own.keys().for_each(|key| input.key(key));
         let mut read_whole = BTreeSet::new();
         for each in self.views() {
-            if !read.all_descendants && each.schema_owners().next().is_none() {
+            if !read.all_descendants && self.merged_keys.is_empty() && each.schema_owners().next().is_none() {
                 continue;
             }
             input.field(b'v', each.path().as_str(), each.layers as u64);

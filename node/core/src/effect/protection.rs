@@ -10,7 +10,7 @@ use crate::namespace::{ConfigNamespace, Workflow, each, effective_workflow};
 
 /// True if the approvals and freezes of the first namespace of `lineage` also apply to the values that it inherits.
 pub fn is_protected(lineage: &[Arc<ConfigNamespace>], cluster: &ClusterRecord) -> bool {
-    effective_workflow(each(lineage)).protects_inherited(cluster)
+    cluster.protects_inherited(effective_workflow(each(lineage)))
 }
 
 impl ViewEffect {

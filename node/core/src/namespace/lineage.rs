@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::{Channels, ConfigNamespace, HistoryRetention, Workflow};
+use super::{Channels, ConfigNamespace, HistoryRetention, RoleAssignments, Workflow};
 use crate::access::{Action, Role, allows};
-use crate::principal::Actor;
+use crate::principal::{Actor, Principal};
 
 /// The namespaces of a lineage.
 pub fn each(lineage: &[Arc<ConfigNamespace>]) -> impl Iterator<Item = &ConfigNamespace> + Clone {
@@ -30,6 +30,19 @@ pub fn strongest_role<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>
 /// [`allows`].
 pub fn may<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>, actor: &Actor, action: Action) -> bool {
     strongest_role(lineage, actor).is_some_and(|role| allows(role, action))
+}
+
+/// True if `role` lets `subject` do `action`, which its roles in the first namespace of `lineage` do not. The operator's viewer
+/// role does not count: it only reads in order to project, and projections leave secrets out.
+pub(crate) fn is_new_right(lineage: &[Arc<ConfigNamespace>], role: Role, subject: &Principal, action: Action) -> bool {
+    let is_operator = role == Role::Viewer && *subject == Principal::courier();
+    !is_operator && allows(role, action) && !may(each(lineage), &Actor::new(subject.clone()), action)
+}
+
+/// True if `roles` let some subject do `action` that may not do it in the first namespace of `lineage`.
+pub fn grants_new(roles: &RoleAssignments, lineage: &[Arc<ConfigNamespace>], action: Action) -> bool {
+    let mut roles = roles.iter();
+    roles.any(|(role, subjects)| subjects.iter().any(|it| is_new_right(lineage, *role, it, action)))
 }
 
 /// The workflow that holds in the first namespace of `lineage`: the strictest of all, whether or not roles are inherited.

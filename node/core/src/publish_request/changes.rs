@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{Content, Operation, PublishRequest, RequestSpec, Terms, content_digest};
+use crate::cluster_version::EFFECTIVE_VIEWS;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, NamespacePath};
-use crate::state::StateView;
 use crate::value::ConfigValue;
 
 /// What a requester asks for one key.
@@ -167,7 +167,7 @@ impl RequestSpec {
     /// The cluster version that it needs.
     pub(crate) fn cluster_version(&self) -> u16 {
         if self.expected_revision.is_some() {
-            return crate::effect::CLUSTER_VERSION;
+            return EFFECTIVE_VIEWS;
         }
         let of_keys = self.keys().map(ConfigKey::cluster_version);
         of_keys.fold(1 + u16::from(self.is_set() || !self.terms.is_empty()), u16::max)
@@ -269,15 +269,6 @@ impl PublishRequest {
             let live = if change.value.is_some() { published } else { 0 };
             Some(KeyChange::restoring(change.key.clone(), change.base_version, live))
         })
-    }
-
-    /// The values that an undo puts back; none for a key that it deletes.
-    pub fn replaced_values<V: StateView>(&self, view: &V) -> Result<Vec<(&ConfigKey, Option<ConfigValue>)>, V::Error> {
-        let bases = self.effective_changes().map(|change| {
-            let base = view.version(&self.namespace, change.key, change.base_version)?;
-            Ok((change.key, base.and_then(|base| base.value)))
-        });
-        bases.collect()
     }
 
     /// Stores what was found for each key, in order.

@@ -2,7 +2,7 @@
 
 use confman_api::limits;
 use confman_api::spring::SpringTarget;
-use confman_core::ids::ConfigKey;
+use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::{ConfigValue, ValueType};
 
 use super::flatten::{Flattener, ON_PROFILE, Properties, Unreadable, take};
@@ -120,17 +120,45 @@ fn documents(value: &ConfigValue, extension: usize) -> Result<Vec<Node>, Unreada
     })
 }
 
-/// Every property that a key can give to some application with some profiles. What cannot be read gives none: such a key fails
-/// the whole response.
-pub(super) fn possible_properties(key: &ConfigKey, value: &ConfigValue) -> Properties {
+/// True if some application at or above `namespace` would read `key` as a file.
+pub(super) fn is_file_in(key: &ConfigKey, namespace: &NamespacePath) -> bool {
+    let name = key.as_str().to_ascii_lowercase();
+    let Some((stem, _)) = name.rsplit_once('.').filter(|(_, it)| EXTENSIONS.contains(it)) else {
+        return false;
+    };
+    let mut rests = namespace
+        .segments()
+        .chain([SHARED])
+        .filter_map(|it| stem.strip_prefix(it));
+    rests.any(|rest| rest.is_empty() || rest.starts_with('-'))
+}
+
+/// Properties that a key gives to some application with some profiles.
+pub(super) struct Part {
+    /// False for those of the key itself, if no application reads it as a file.
+    pub(super) is_document: bool,
+    /// The profiles and platforms that the document is for.
+    pub(super) conditions: Vec<String>,
+    pub(super) properties: Properties,
+}
+
+/// Every part of a key. What cannot be read has none: such a key fails the whole response.
+pub(super) fn parts(key: &ConfigKey, value: &ConfigValue) -> Vec<Part> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
-    let mut properties = flattener.key(key, value).unwrap_or_default();
+    let mut parts = vec![Part {
+        is_document: false,
+        conditions: Vec::new(),
+        properties: flattener.key(key, value).unwrap_or_default(),
+    }];
     let documents = file_name(key, value).and_then(|(_, extension)| documents(value, extension).ok());
     for document in documents.into_iter().flatten() {
-        properties.extend(flattener.document(document).unwrap_or_default());
+        let mut properties = flattener.document(document).unwrap_or_default();
+        let conditions = [ON_PROFILE, OLD_ON_PROFILE, ON_PLATFORM].map(|name| take(&mut properties, name));
+        parts.push(Part {
+            is_document: true,
+            conditions: conditions.concat(),
+            properties,
+        });
     }
-    for condition in [ON_PROFILE, OLD_ON_PROFILE, ON_PLATFORM] {
-        take(&mut properties, condition);
-    }
-    properties
+    parts
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use confman_core::ids::ConfigKey;
 use confman_core::value::{ConfigValue, ValueType};
 
-use super::files::possible_properties;
+use super::files::parts;
 use super::flatten::Properties;
 use super::name::Name;
 
@@ -66,4 +66,8 @@ impl Locks {
         };
         self.has_property(name) || name.prefixes().any(|it| self.trees.contains(it) || is_item_of(it))
     }
+}
+
+fn possible_properties(key: &ConfigKey, value: &ConfigValue) -> Properties {
+    parts(key, value).into_iter().flat_map(|part| part.properties).collect()
 }

@@ -19,7 +19,7 @@ use confman_store::{AuditPosition, AuditRange, Order, Take};
 use http::Response;
 
 use self::filter::Filter;
-use crate::auth::access::{Namespaces, may};
+use crate::auth::access::{Namespaces, layers, may};
 use crate::http::App;
 use crate::http::extract::call::{Call, bad_parameter};
 use crate::http::extract::cursor;
@@ -60,9 +60,14 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         export::export(app, subject).await?
     } else {
         let page = app.list(move |view| {
+            // An ancestor's event is listed only if it changed this view. Who cannot read the ancestor may see it unless the
+            // namespace has been created again or has stopped inheriting since.
+            let created_at = view.namespaces().get(&namespace).map(|it| it.created_at);
+            let ancestors = layers(view.namespaces(), &namespace);
+            let is_inherited =
+                |event: &AuditEvent| Some(event.time) >= created_at && ancestors.contains(&event.resource.namespace);
             view.audit_with_inherited(&namespace, range, |event| {
-                // An ancestor's event is listed only if it changed what the caller can read here.
-                let is_visible = namespace.is_below(&event.resource.namespace) || is_readable(event);
+                let is_visible = is_inherited(event) || is_readable(event);
                 match (filter.is_past(event, order), filter.matches(event) && is_visible) {
                     (true, _) => Take::End,
                     (false, true) => Take::Keep,

@@ -169,7 +169,7 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     let expected = negotiate::precondition(call.headers())?;
     let incoming = write::begin(app, call, body, Action::Publish, &target.namespace).await?;
     let value = body::parse_value(call, &incoming.bytes)?;
-    let warning = write::bypass_warning(app, call, &target, || Ok(Some(value.clone()))).await?;
+    let warnings = write::warnings(app, call, &target, || Ok(Some(value.clone()))).await?;
     let command = Command::PutEntry(PutEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),
@@ -180,7 +180,7 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     });
     let accepted = write::propose(app, incoming, command).await?;
     let mut view = write::written(target, &accepted.outcome)?;
-    view.warnings.extend(warning);
+    view.warnings = warnings;
     let mut response = write::answer(StatusCode::OK, &view, accepted.index)?;
     if let Some(digest) = &view.digest {
         reply::mark_value(&mut response, view.version, digest);

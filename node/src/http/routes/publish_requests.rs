@@ -14,7 +14,7 @@ use confman_api::publish_request::PublishRequestView;
 use confman_api::reading::Consistency;
 use confman_api::target;
 use confman_core::access::Action;
-use confman_core::effect;
+use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{each, effective_workflow};
 use confman_core::publish_request::PublishRequest;
@@ -87,9 +87,7 @@ pub(super) async fn reviewed(
             }
             let mut current = request.clone();
             let effect = request.effect(view, &lineage(view.namespaces(), &request.namespace))?;
-            let cluster = view
-                .cluster()?
-                .filter(|cluster| cluster.version >= effect::CLUSTER_VERSION);
+            let cluster = view.cluster()?.filter(|cluster| cluster.version >= EFFECTIVE_VIEWS);
             if let Some((effect, cluster)) = effect.as_ref().zip(cluster) {
                 current.raise_requirements(effect, &cluster);
             }
@@ -97,9 +95,8 @@ pub(super) async fn reviewed(
             let warnings = judge.warnings_of_effect(view, &current, effect.as_ref(), &may_read)?;
             if let Some(effect) = &effect {
                 review.impact = caller.is_some().then(|| impact::of(effect, &may_read));
-                if request.spec().is_none() {
-                    review.effective = impact::of_governance(&judge, view, effect, &may_read)?;
-                }
+                let indirect = impact::indirect_changes(&judge, view, &request, effect, &may_read)?;
+                review.effective.extend(indirect);
             }
             Ok((review, warnings, request))
         })

@@ -56,7 +56,7 @@ async fn propose(
             .version(&target.namespace, &target.key, asked.to_version)?;
         Ok(version.and_then(|version| version.value))
     };
-    let warning = write::bypass_warning(app, call, &target, earlier).await?;
+    let warnings = write::warnings(app, call, &target, earlier).await?;
     let command = Command::RollBackEntry(RollBackEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),
@@ -71,6 +71,6 @@ async fn propose(
         return write::answer(StatusCode::ACCEPTED, &view, accepted.index);
     }
     let mut view = write::written(target, &accepted.outcome)?;
-    view.warnings.extend(warning);
+    view.warnings = warnings;
     write::answer(StatusCode::OK, &view, accepted.index)
 }

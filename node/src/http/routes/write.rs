@@ -30,7 +30,6 @@ use crate::http::response::reply;
 use crate::raft::bootstrap::propose_problem;
 use crate::raft::propose::Origin;
 use crate::raft::read::Seen;
-use crate::raft::validate::Judge;
 use crate::time::now;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -186,28 +185,27 @@ pub fn pending(accepted: Accepted) -> Result<Response<Body>, Problem> {
     answer(StatusCode::ACCEPTED, &view, accepted.index)
 }
 
-/// The warning about a direct write of `target` that bypasses a descendant's approvals or freeze. Call it before the write, whose
-/// `value` is loaded only if there can be one.
-pub(super) async fn bypass_warning(
+/// The warnings about what a direct write of `target` means for descendants. Call it before the write, whose `value` is loaded only
+/// if there can be any.
+pub(super) async fn warnings(
     app: &App,
     call: &Call,
     target: &KeyTarget,
     value: impl FnOnce() -> Result<Option<ConfigValue>, ReadError>,
-) -> Result<Option<Warning>, Problem> {
-    let is_possible = app.judge.has_unprotected_descendant(&target.namespace);
+) -> Result<Vec<Warning>, Problem> {
+    let is_possible = app.judge.may_warn_about_write(&target.namespace);
     if !is_possible.map_err(|error| storage_problem(&error))? {
-        return Ok(None);
+        return Ok(Vec::new());
     }
     let value = value().map_err(|error| storage_problem(&error))?;
-    let (target, caller) = (target.clone(), call.actor()?.clone());
+    let (judge, target, caller) = (app.judge.clone(), target.clone(), call.actor()?.clone());
     app.list(move |view| {
         let may_read = |path: &NamespacePath| may(view.namespaces(), &caller, Action::ReadPublished, path);
-        Judge::write_warning(
-            view,
-            &target.namespace,
-            &Edit::value(&target.key, value.as_ref()),
-            &may_read,
-        )
+        let edit = Edit::value(&target.key, value.as_ref());
+        // The write itself reports whatever keeps this from being validated.
+        Ok(judge
+            .write_warnings(view, &target.namespace, &edit, &may_read)
+            .unwrap_or_default())
     })
     .await
 }

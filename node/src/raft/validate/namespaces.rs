@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
-use confman_core::effect::{Edit, Effect, KeyEffect};
+use confman_core::access::Action;
+use confman_core::effect::{Effect, KeyEffect};
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
-use confman_core::namespace::{ConfigNamespace, SchemaBinding, each, schema_lineage};
-use confman_core::outcome::Rejection;
-use confman_core::schema::{MAX_VIOLATIONS, Violation};
+use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, each, grants_new, schema_lineage};
+use confman_core::outcome::{Outcome, Rejection};
+use confman_core::proposal::Command;
+use confman_core::schema::{KeyRules, MAX_VIOLATIONS, Violation};
 use confman_core::warning::Warning;
 use confman_schema::{Holding, bounded};
 use confman_store::SnapshotView;
@@ -53,7 +55,7 @@ impl Judge {
             let Some(first) = request.changes().next() else {
                 continue;
             };
-            let edit = Edit::Values(request.changes().map(|it| (it.key, it.value)).collect());
+            let edit = request.value_edit();
             let Some(effect) = Effect::on_own_view(view, lineage, &edit, validates_effective_views(view)?)? else {
                 continue;
             };
@@ -99,6 +101,43 @@ impl Judge {
         let owners: Vec<_> = schema_lineage(each(&lineage)).collect();
         let plain = plain_secrets::find(view, &validated_layers(view, path)?, &self.holding(view, &owners)?)?;
         Ok(plain.iter().map(PlainSecret::warning).collect())
+    }
+
+    /// Refuses to create a namespace that shows new subjects a secret which was stored before a schema marked it. Apply asks a
+    /// second admin for values that are stored as secrets, but cannot tell these.
+    pub(super) fn check_new_readers(
+        &self,
+        view: &SnapshotView<'_>,
+        command: &Command,
+        path: &NamespacePath,
+        governance: &Governance,
+    ) -> Result<(), JudgeError> {
+        let ancestors = lineage(view.namespaces(), path);
+        let Some(parent) = ancestors.first().filter(|nearest| nearest.path != *path) else {
+            return Ok(());
+        };
+        if !governance.inherit
+            || !validates_effective_views(view)?
+            || !grants_new(&governance.roles, &ancestors, Action::ReadPublished)
+        {
+            return Ok(());
+        }
+        let holding = self.schemas_in(view, &parent.path)?;
+        if holding.has_secrets() && self.is_hurried {
+            return Err(JudgeError::TakesLong);
+        }
+        let layers = layers(view.namespaces(), &parent.path);
+        if let Some((owner, key)) = plain_secrets::unprotected(view, &layers, &holding, KeyRules::hidden)?.first()
+            && let Ok(Outcome::NamespaceDeclared { .. }) = self.dry_run(view, command.clone())?
+        {
+            Err(Rejection::LooseningNeedsApproval {
+                detail: format!(
+                    "{path} would show the secret {} to new subjects; create it without roles, then request them",
+                    owner.join(key)
+                ),
+            })?;
+        }
+        Ok(())
     }
 
     /// Every schema that holds in `namespace` now.

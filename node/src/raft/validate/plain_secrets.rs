@@ -2,7 +2,7 @@
 //! are told which they are and how to replace them.
 
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::schema::Violation;
+use confman_core::schema::{KeyRules, Violation};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::warning::Warning;
 use confman_schema::{ENCRYPTED, Holding, at_key};
@@ -53,29 +53,46 @@ impl PlainSecret {
     }
 }
 
+/// Each effective value over `layers` whose key `holding` gives rules for which `is_wanted` holds, and that is stored without the
+/// protection which those ask for.
+pub(super) fn unprotected(
+    state: &SnapshotView<'_>,
+    layers: &[NamespacePath],
+    holding: &Holding,
+    is_wanted: fn(&KeyRules) -> bool,
+) -> Result<Vec<(NamespacePath, ConfigKey)>, ReadError> {
+    let mut found = Vec::new();
+    for owner in layers.iter().filter(|_| holding.has_secrets()) {
+        for key in state.live_keys(owner, "", super::MOST_KEYS)? {
+            let rules = holding.key_rules(key.as_str());
+            if is_wanted(&rules)
+                && let Some(shown) = state.effective_version(layers, &key)?
+                && shown.namespace == *owner
+                && shown.value.is_some_and(|value| !rules.is_protected(&value))
+            {
+                found.push((shown.namespace, key));
+            }
+        }
+    }
+    Ok(found)
+}
+
 /// The plain secrets of the view over `layers` under `holding`; no more than a list of warnings holds.
 pub(super) fn find(
     state: &SnapshotView<'_>,
     layers: &[NamespacePath],
     holding: &Holding,
 ) -> Result<Vec<PlainSecret>, ReadError> {
-    let mut found = Vec::new();
-    for owner in layers.iter().filter(|_| holding.has_secrets()) {
-        let keys = state.live_keys(owner, "", super::MOST_KEYS)?.into_iter();
-        for key in keys.filter(|key| holding.key_rules(key.as_str()).encrypted) {
-            let shown = state
-                .effective_version(layers, &key)?
-                .filter(|it| it.namespace == *owner);
-            if found.len() < Warning::MAX_LISTED && shown.and_then(|it| it.value).as_ref().is_some_and(is_plain) {
-                let history = state.versions(owner, &key, None, MAX_VERSIONS)?.items.into_iter().rev();
-                let plain = history.filter(|version| version.value.as_ref().is_some_and(is_plain));
-                found.push(PlainSecret {
-                    versions: plain.map(|version| version.number).collect(),
-                    owner: owner.clone(),
-                    key,
-                });
-            }
-        }
-    }
-    Ok(found)
+    let found = unprotected(state, layers, holding, |rules| rules.encrypted)?;
+    let described = found.into_iter().take(Warning::MAX_LISTED).map(|(owner, key)| {
+        let history = state
+            .versions(&owner, &key, None, MAX_VERSIONS)?
+            .items
+            .into_iter()
+            .rev();
+        let plain = history.filter(|version| version.value.as_ref().is_some_and(is_plain));
+        let versions = plain.map(|version| version.number).collect();
+        Ok(PlainSecret { key, owner, versions })
+    });
+    described.collect()
 }

@@ -47,7 +47,7 @@ impl Judge {
         };
         let is_validated = request.spec().is_some() || validates_effective_views(view)?;
         let namespace = view.namespace(&request.namespace)?.filter(|_| is_validated);
-        match namespace.and_then(|namespace| Edit::of_request(&request, &namespace)) {
+        match namespace.and_then(|namespace| request.edit(&namespace)) {
             Some(edit) => self.judge_write(view, &request.namespace, &edit, actor),
             None => Ok(None),
         }

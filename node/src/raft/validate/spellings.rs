@@ -1,13 +1,19 @@
-//! Finds descendants' values that a final key overrides under another name. Spring treats `DB.URL`, `db.url` and `url` in the
-//! object `db` or in an `application.yml` as one property, and the core cannot parse or decrypt values to see that.
+//! Finds the descendants that a change reaches only as Spring reads them. The core cannot parse or decrypt values to see that.
+//!
+//! Spring treats `DB.URL`, `db.url` and `url` in the object `db` or in an `application.yml` as one property, so a final key
+//! overrides other spellings. It also merges objects and files with their overrides.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
-use confman_core::effect::{Edit, Effect};
+use confman_core::effect::{Edit, Effect, may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_formats::spring::Locks;
+use confman_core::state::StateView as _;
+use confman_formats::spring::{ChangedProperties, Locks};
 use confman_store::{LiveRange, ReadError, Room, SnapshotView};
 
+use super::violations::check_deadline;
 use super::{Judge, JudgeError};
 
 impl Judge {
@@ -18,6 +24,7 @@ impl Judge {
         state: &SnapshotView<'_>,
         effect: &Effect,
         edit: &Edit<'_>,
+        started: Instant,
     ) -> Result<Option<BTreeSet<NamespacePath>>, JudgeError> {
         let namespace = effect.own().path();
         let keys: BTreeSet<&ConfigKey> = effect.final_keys().iter().collect();
@@ -43,11 +50,53 @@ impl Judge {
         }
         let mut overridden = BTreeSet::new();
         for descendant in effect.descendants() {
+            check_deadline(started)?;
             if self.overrides_in(state, descendant.path(), &wider, &narrower)? {
                 overridden.insert(descendant.path().clone());
             }
         }
         Ok(Some(overridden))
+    }
+
+    /// The descendants that override a key of `edit`, and whose Spring clients get a changed property of it all the same.
+    pub(super) fn merged_into(
+        &self,
+        state: &SnapshotView<'_>,
+        effect: &Effect,
+        edit: &Edit<'_>,
+        started: Instant,
+    ) -> Result<BTreeSet<NamespacePath>, JudgeError> {
+        let mut merged = BTreeSet::new();
+        if effect.merged_keys().is_empty() {
+            return Ok(merged);
+        }
+        if self.is_hurried {
+            return Err(JudgeError::TakesLong);
+        }
+        let (namespace, new_values) = (effect.own().path(), edit.new_values().collect::<BTreeMap<_, _>>());
+        for key in effect.merged_keys() {
+            let old = state.live(namespace, key)?.and_then(|live| live.value);
+            let [old, new] =
+                [old.as_ref(), new_values.get(key).copied()].map(|it| Some(self.opened(namespace, key, it?)));
+            let changed = ChangedProperties::between(key, old.as_deref(), new.as_deref());
+            for view in effect.descendants() {
+                let unchanged = view.key(key).filter(|it| !it.changes_origin());
+                let Some(origin) = unchanged
+                    .and_then(|it| it.after())
+                    .filter(|it| it.namespace.is_below(namespace))
+                else {
+                    continue;
+                };
+                check_deadline(started)?;
+                let overriding = state
+                    .version(&origin.namespace, key, origin.version)?
+                    .and_then(|it| it.value);
+                if overriding.is_some_and(|it| changed.reach(view.path(), &self.opened(&origin.namespace, key, &it))) {
+                    merged.insert(view.path().clone());
+                }
+            }
+        }
+        Ok(merged)
     }
 
     /// What the live values of `keys` lock, if they are final.
@@ -82,7 +131,12 @@ impl Judge {
             };
             let next = state.live_versions(range, &mut Room::for_items(super::MOST_KEYS), |version| {
                 if let Some(value) = version.value.as_ref().filter(|_| !overrides) {
-                    let value = self.opened(namespace, &version.key, value);
+                    // Other values are one property, whatever they contain.
+                    let value = if may_merge(&version.key, value) {
+                        self.opened(namespace, &version.key, value)
+                    } else {
+                        Cow::Borrowed(value)
+                    };
                     overrides = wider.override_more_than(narrower, &version.key, &value);
                 }
             })?;

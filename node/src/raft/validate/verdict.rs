@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Instant;
 
-use confman_core::effect::{self, Edit, Effect, MAX_DESCENDANTS, ReadSet, inheriting_descendants};
+use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::effect::{self, Edit, Effect, MAX_DESCENDANTS, inheriting_descendants, may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::schema::KeyRules;
 use confman_core::state::StateView as _;
-use confman_core::verdict::{ValidatedViews, Verdict};
+use confman_core::verdict::{Reach, ReadSet, ValidatedViews, Verdict};
 use confman_schema::{Holding, NamespaceObject};
 use confman_store::SnapshotView;
 
@@ -23,7 +25,7 @@ const FEW_DESCENDANTS: usize = 8;
 /// True if rules apply to effective views in the cluster of `state`.
 pub(super) fn validates_effective_views(state: &SnapshotView<'_>) -> Result<bool, JudgeError> {
     let version = state.cluster()?.map(|cluster| cluster.version);
-    Ok(version >= Some(effect::CLUSTER_VERSION))
+    Ok(version >= Some(EFFECTIVE_VIEWS))
 }
 
 impl Judge {
@@ -84,10 +86,11 @@ impl Judge {
                 schemas.key_rules(values.iter().map(|(key, _)| *key)).collect(),
             );
         }
+        let started = Instant::now();
         let found = Validator::new(self, state, edit, purpose).run(&schemas, may_read)?;
         verdict.violations = found.violations;
         if is_effective {
-            let overridden = self.overridden_spellings(state, &effect, edit)?;
+            let overridden = self.overridden_spellings(state, &effect, edit, started)?;
             let read = ReadSet {
                 cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
                 all_descendants: overridden.is_some(),
@@ -95,8 +98,11 @@ impl Judge {
             verdict.views = Some(Box::new(ValidatedViews {
                 fingerprint: effect.fingerprint(state, &read)?,
                 read,
-                overridden: overridden.unwrap_or_default(),
-                changes_immutable: found.changes_immutable,
+                reach: Reach {
+                    overridden: overridden.unwrap_or_default(),
+                    merged: self.merged_into(state, &effect, edit, started)?,
+                },
+                forbids_undo: found.forbids_undo,
             }));
         } else {
             // A change set notes no versions: one whose keys have moved is superseded before its verdict counts.
@@ -111,7 +117,7 @@ impl Judge {
         Ok(Some(verdict))
     }
 
-    /// True if a descendant binds a schema, or a final key may override its values.
+    /// True if a descendant binds a schema, or its values may be overridden by a final key or merged with a changed one.
     fn depends_on_descendants(
         &self,
         state: &SnapshotView<'_>,
@@ -125,11 +131,14 @@ impl Judge {
         if descendants.iter().any(|it| it.settings.governance.schema.is_some()) {
             return Ok(true);
         }
-        self.check_few(edit.new_values().count())?;
-        for (key, _) in edit.new_values() {
-            if state
-                .described_entry(namespace, key)?
-                .is_some_and(|it| it.meta.is_final)
+        let Edit::Values(values) = edit else { return Ok(true) };
+        self.check_few(values.len())?;
+        for &(key, new) in values {
+            let old = state.live(namespace, key)?.and_then(|live| live.value);
+            if old.iter().chain(new).any(|value| may_merge(key, value))
+                || state
+                    .described_entry(namespace, key)?
+                    .is_some_and(|it| it.meta.is_final)
             {
                 return Ok(true);
             }

@@ -10,7 +10,7 @@ use confman_core::outcome::Rejection;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, Violation};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
-use confman_schema::{DEPRECATED, Held, Holding, IMMUTABLE, NamespaceObject, bounded};
+use confman_schema::{DEPRECATED, ENCRYPTED, Held, Holding, IMMUTABLE, NamespaceObject, bounded};
 use confman_store::SnapshotView;
 
 use super::plain_secrets;
@@ -35,7 +35,8 @@ pub(super) enum Purpose {
 #[derive(Default)]
 pub(super) struct Found {
     pub(super) violations: Vec<Violation>,
-    pub(super) changes_immutable: bool,
+    /// One of them is about an immutable or encrypted key.
+    pub(super) forbids_undo: bool,
 }
 
 /// A value that a view shows before or after the edit.
@@ -75,8 +76,8 @@ impl<'a, 'v> Validator<'a, 'v> {
         let mut without_overrides = BTreeMap::<usize, Vec<Violation>>::new();
         let mut own = None::<Vec<Violation>>;
         for (view, holding, set) in schemas.views() {
-            if own.is_some() && started.elapsed() > limits::VALIDATION_TIME.time() {
-                Err(too_slow())?;
+            if own.is_some() {
+                check_deadline(started)?;
             }
             let is_shared = holding.is_property_only() && view.has_no_overrides();
             let mut violations = match without_overrides.get(&set).filter(|_| is_shared) {
@@ -86,14 +87,17 @@ impl<'a, 'v> Validator<'a, 'v> {
             if is_shared {
                 without_overrides.entry(set).or_insert_with(|| violations.clone());
             }
-            found.changes_immutable |= violations.iter().any(|it| it.keyword == IMMUTABLE);
+            found.forbids_undo |= violations.iter().any(forbids_undo);
             // Deprecation is about writing a key under that schema, not about inheriting it.
             violations.retain(|it| it.keyword != DEPRECATED || (own.is_none() && self.is_written(view, it)));
             let Some(own) = &own else {
                 own = Some(violations);
                 continue;
             };
-            violations.retain(|violation| !own.contains(violation));
+            violations.retain(|it| {
+                !own.iter()
+                    .any(|own| (&own.pointer, &own.keyword) == (&it.pointer, &it.keyword))
+            });
             if violations.is_empty() {
                 continue;
             }
@@ -211,6 +215,10 @@ impl Judge {
     }
 }
 
+pub(super) fn forbids_undo(violation: &Violation) -> bool {
+    [IMMUTABLE, ENCRYPTED].contains(&violation.keyword.as_str())
+}
+
 fn in_descendant(violation: Violation, path: &NamespacePath) -> Violation {
     let mut message = format!("in {path}: {}", violation.message);
     message.truncate(message.floor_char_boundary(NamespacePath::MAX_BYTES + MAX_VIOLATION_TEXT_BYTES));
@@ -229,13 +237,17 @@ fn unnamed() -> Violation {
     }
 }
 
-fn too_slow() -> Rejection {
-    Rejection::InvalidField {
-        field: "schema".to_owned(),
+/// Refuses a change whose validation, begun at `started`, has used up its time.
+pub(super) fn check_deadline(started: Instant) -> Result<(), Rejection> {
+    if started.elapsed() <= limits::VALIDATION_TIME.time() {
+        return Ok(());
+    }
+    Err(Rejection::InvalidField {
+        field: "namespace".to_owned(),
         detail: format!(
             "validating the namespaces that inherit the change takes more than {}; change fewer keys at once, or set them \
              further down",
             limits::VALIDATION_TIME.text()
         ),
-    }
+    })
 }

@@ -6,7 +6,7 @@ mod rendering;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use confman_core::effect::{Edit, Effect, KeyEffect, Origin, inheriting_descendants, is_protected};
+use confman_core::effect::{Edit, Effect, KeyEffect, Origin};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::effective_workflow;
@@ -71,7 +71,7 @@ impl Judge {
         }
         let advisory = match (&request.subject, effect) {
             (Subject::Key(_), Some(effect)) => {
-                let edit = Edit::Values(request.changes().map(|it| (it.key, it.value)).collect());
+                let edit = request.value_edit();
                 warnings.extend(self.warnings(view, &edit, effect, may_read)?);
                 self.advisory(view, request, &edit, effect, may_read)
             }
@@ -88,28 +88,6 @@ impl Judge {
             Err(JudgeError::Refused(_) | JudgeError::Secret(_) | JudgeError::TakesLong) => {}
         }
         Ok(limited(warnings))
-    }
-
-    /// True if a direct write in `namespace` can reach a descendant without `protectInherited`. It reads only memory.
-    pub(crate) fn has_unprotected_descendant(&self, namespace: &NamespacePath) -> Result<bool, ReadError> {
-        self.state.read(|view| {
-            let (descendants, cluster) = (inheriting_descendants(view, namespace)?, view.cluster()?);
-            let mut lineages = descendants.iter().map(|it| lineage(view.namespaces(), &it.path));
-            Ok(cluster.is_some_and(|cluster| lineages.any(|lineage| !is_protected(&lineage, &cluster))))
-        })
-    }
-
-    /// The warning about a direct write of `edit` that bypasses the approvals or the freeze of such a descendant.
-    pub(crate) fn write_warning(
-        view: &SnapshotView<'_>,
-        namespace: &NamespacePath,
-        edit: &Edit<'_>,
-        may_read: MayRead<'_>,
-    ) -> Result<Option<Warning>, ReadError> {
-        match Effect::of(view, &lineage(view.namespaces(), namespace), edit)? {
-            Some(effect) => advisory::unprotected(view, &effect, 0, may_read),
-            None => Ok(None),
-        }
     }
 
     /// Adds the warnings about `edit` to `verdict`, where the workflow denies them.

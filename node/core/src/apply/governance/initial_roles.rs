@@ -1,11 +1,12 @@
 //! Which roles of a new namespace one admin may not grant alone, because they reach what its ancestors hold.
 
-use crate::access::{Action, Role, allows};
+use crate::access::{Action, Role};
 use crate::apply::context::{Context, Lineage, Step, Stop, retained};
 use crate::apply::inheritance::effect_of;
-use crate::effect::{self, Edit, is_protected};
-use crate::namespace::{ConfigNamespace, RoleAssignments, each, may};
-use crate::principal::{Actor, Principal};
+use crate::cluster_version::EFFECTIVE_VIEWS;
+use crate::effect::{Edit, is_protected};
+use crate::namespace::{ConfigNamespace, RoleAssignments, grants_new, is_new_right};
+use crate::principal::Principal;
 use crate::state::StateView;
 
 /// The roles that take effect at once, and why the others wait for a second admin.
@@ -19,21 +20,12 @@ pub(crate) fn withheld<V: StateView>(context: &Context<'_, V>, lineage: &Lineage
     let [new, ancestors @ ..] = lineage else {
         return Ok(None);
     };
-    if context.cluster()?.version < effect::CLUSTER_VERSION {
+    if context.cluster()?.version < EFFECTIVE_VIEWS {
         return Ok(None);
     }
-    // The operator only reads in order to project, and projections leave secrets out.
-    let gains = |role: Role, subject: &Principal, action: Action| {
-        let is_operator = role == Role::Viewer && *subject == Principal::courier();
-        !is_operator && allows(role, action) && !may(each(ancestors), &Actor::new(subject.clone()), action)
-    };
     let roles = &new.settings.governance.roles;
-    let is_gained = |action| {
-        let mut roles = roles.iter();
-        roles.any(|(role, subjects)| subjects.iter().any(|subject| gains(*role, subject, action)))
-    };
-    let shows_secrets = is_gained(Action::ReadPublished) && inherits_secret(context, lineage)?;
-    let overrides_parent = is_gained(Action::Publish) && could_be_profile(context, new, ancestors)?;
+    let shows_secrets = grants_new(roles, ancestors, Action::ReadPublished) && inherits_secret(context, lineage)?;
+    let overrides_parent = grants_new(roles, ancestors, Action::Publish) && could_be_profile(context, new, ancestors)?;
     let reason = match (shows_secrets, overrides_parent) {
         (true, _) => "it inherits secrets",
         (false, true) => "as a Spring profile it would override the values that its parent's readers get",
@@ -42,8 +34,8 @@ pub(crate) fn withheld<V: StateView>(context: &Context<'_, V>, lineage: &Lineage
     let mut granted = roles.clone();
     for (role, subjects) in &mut granted {
         subjects.retain(|subject| {
-            let reads_secrets = shows_secrets && gains(*role, subject, Action::ReadPublished);
-            let overrides = overrides_parent && gains(*role, subject, Action::Publish);
+            let reads_secrets = shows_secrets && is_new_right(ancestors, *role, subject, Action::ReadPublished);
+            let overrides = overrides_parent && is_new_right(ancestors, *role, subject, Action::Publish);
             !reads_secrets && !overrides
         });
     }

@@ -411,7 +411,7 @@ fn looser_workflow(was: Workflow, becomes: Workflow, cluster: &ClusterRecord) ->
         is_unsaid.then(|| "workflow.rollback may be instant below".to_owned()),
         (was.denies_warnings() && !becomes.denies_warnings()).then(|| "workflow.warnings becomes warn".to_owned()),
         (undo_window > was.longest_undo_window()).then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
-        (was.protects_inherited(cluster) && !becomes.protects_inherited(cluster))
+        (cluster.protects_inherited(was) && !cluster.protects_inherited(becomes))
             .then(|| "workflow.protectInherited is turned off".to_owned()),
     ];
     looser.into_iter().flatten()

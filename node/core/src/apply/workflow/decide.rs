@@ -78,12 +78,11 @@ pub(crate) fn check_base<V: StateView>(
 fn outdated_reveal(request: &PublishRequest, effect: &Effect) -> Option<String> {
     if let Some(key) = request.outdated_reveals(effect).next() {
         return Some(format!(
-            "deleting {key} would now reveal another inherited value than at submission"
+            "deleting {key} would now reveal another value than at submission"
         ));
     }
-    let revealed = request.inheritance.as_ref()?.revealed?;
-    (revealed != effect.revealed_digest())
-        .then(|| "the values that it would reveal have changed since submission".to_owned())
+    let is_outdated = request.reveals_other_values(effect);
+    is_outdated.then(|| "the values that it would reveal have changed since submission".to_owned())
 }
 
 /// Why the namespace is not at the content revision that `spec` expects; none if it is, or if none is expected.

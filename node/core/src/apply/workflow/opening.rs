@@ -11,8 +11,9 @@ use crate::apply::journal::{Journal, Transition};
 use crate::apply::steps::{step, submitted};
 use crate::apply::validation::{Judged, check, check_protected, rules_of};
 use crate::audit::AuditAction;
+use crate::cluster_version::EFFECTIVE_VIEWS;
 use crate::digest::Digest;
-use crate::effect::{self, Edit, Effect};
+use crate::effect::{Edit, Effect};
 use crate::entry::{Version, VersionHead};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::{each, effective_workflow};
@@ -223,7 +224,7 @@ fn applied_before<V: StateView>(context: &Context<'_, V>, opening: &Opening<'_>)
 /// come back after another write and deletion.
 fn check_expected_version(key: &Proposed, cluster_version: u16) -> Result<(), Rejection> {
     let live = key.live_version();
-    let is_last = |expected| cluster_version >= effect::CLUSTER_VERSION && expected == key.state.base_version;
+    let is_last = |expected| cluster_version >= EFFECTIVE_VIEWS && expected == key.state.base_version;
     match key.change.expected_version {
         Some(expected) if expected != live && !is_last(expected) => Err(Rejection::VersionMismatch {
             key: key.change.key.clone(),

@@ -9,7 +9,8 @@ use crate::apply::inheritance::{effect_of, final_override, name};
 use crate::apply::journal::{Journal, Transition};
 use crate::apply::validation::{Judged, check_protected, check_schemas, rules, rules_of};
 use crate::audit::{AuditAction, AuditChange};
-use crate::effect::{self, Edit, Effect};
+use crate::cluster_version::EFFECTIVE_VIEWS;
+use crate::effect::{Edit, Effect};
 use crate::namespace::{each, effective_workflow, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
@@ -52,7 +53,7 @@ pub(crate) fn check_available<V: StateView>(
         )))?;
     }
     let is_recreated = lineage.first().is_some_and(|namespace| request.predates(namespace));
-    if is_recreated && context.cluster()?.version >= effect::CLUSTER_VERSION {
+    if is_recreated && context.cluster()?.version >= EFFECTIVE_VIEWS {
         let namespace = &request.namespace;
         Err(unavailable(format!(
             "its undo window ended when {namespace} was deleted; {INSTEAD}"
@@ -134,7 +135,7 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> St
     let is_exact = restores_a_whole_state(context, request, lineage, effect)?;
     let views = undo.verdict.and_then(|verdict| verdict.views.as_ref());
     let judged = Judged::of_request(context, request, lineage, effect)?;
-    if is_exact && !views.is_some_and(|views| views.changes_immutable) {
+    if is_exact && !views.is_some_and(|views| views.forbids_undo) {
         rules(context, &judged, undo.verdict)?;
     } else {
         check_schemas(context, &judged, undo.verdict)?;

@@ -18,7 +18,7 @@ pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>
     let target = target::key(target::behind(call.path(), PREFIX))?;
     let expected = negotiate::precondition(call.headers())?;
     let incoming = write::begin(app, call, body, Action::Publish, &target.namespace).await?;
-    let warning = write::bypass_warning(app, call, &target, || Ok(None)).await?;
+    let warnings = write::warnings(app, call, &target, || Ok(None)).await?;
     let command = Command::DeleteEntry(DeleteEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),
@@ -28,6 +28,6 @@ pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>
     });
     let accepted = write::propose(app, incoming, command).await?;
     let mut view = write::written(target, &accepted.outcome)?;
-    view.warnings.extend(warning);
+    view.warnings = warnings;
     write::answer(StatusCode::OK, &view, accepted.index)
 }

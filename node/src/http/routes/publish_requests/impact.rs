@@ -1,14 +1,17 @@
 //! What a request changes beyond its own keys: the descendants that it reaches, and the values that `final` or `inherit` change.
 
+use std::collections::BTreeMap;
+
 use confman_api::effective_change::EffectiveChangeView;
 use confman_api::publish_request::ImpactView;
 use confman_core::effect::Effect;
+use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_store::{ReadError, SnapshotView};
 
 use crate::changes;
 use crate::raft::validate::{Judge, MayRead};
 
-/// Most values that are listed for a governance change.
+/// Most indirect changes that are listed.
 const MAX_LISTED: usize = 200;
 
 /// Names the affected descendants that the caller may read, and counts the others.
@@ -21,10 +24,11 @@ pub(super) fn of(effect: &Effect, may_read: MayRead<'_>) -> ImpactView {
     }
 }
 
-/// The values that a change of `final` or `inherit` changes. A descendant is listed only where it differs from the namespace.
-pub(super) fn of_governance(
+/// The values that `request` changes through `final` or `inherit`. A descendant is listed only where it differs from the namespace.
+pub(super) fn indirect_changes(
     judge: &Judge,
     state: &SnapshotView<'_>,
+    request: &PublishRequest,
     effect: &Effect,
     may_read: MayRead<'_>,
 ) -> Result<Vec<EffectiveChangeView>, ReadError> {
@@ -33,12 +37,11 @@ pub(super) fn of_governance(
     // Before `inherit` is on, the ancestors' keys are not for this namespace's readers.
     let is_visible = |path: &_| current.contains(path) || may_read(path);
     let mut listed = Vec::new();
-    for view in effect.views().filter(|view| is_visible(view.path())) {
+    let requested: BTreeMap<_, _> = request.changes().map(|change| (change.key, change)).collect();
+    let views = Some(own).filter(|_| effect.is_governance()).into_iter();
+    let views = views.chain(effect.descendants().iter().filter(|view| !view.has_no_overrides()));
+    for view in views.filter(|view| is_visible(view.path())) {
         let is_own = view.path() == own.path();
-        let schemas = view
-            .changes()
-            .next()
-            .and_then(|_| judge.schemas_in(state, view.path()).ok());
         for change in view.changes() {
             let same = own.key(change.key());
             let is_repeat = same.is_some_and(|it| it.before() == change.before() && it.after() == change.after());
@@ -48,10 +51,11 @@ pub(super) fn of_governance(
             if listed.len() == MAX_LISTED {
                 return Ok(listed);
             }
-            let is_secret = schemas
-                .as_ref()
-                .is_none_or(|it| it.key_rules(change.key().as_str()).hidden());
-            listed.push(changes::of_stored(state, change)?.mask_if(is_secret).view(view.path()));
+            let (schemas, requested) = (judge.schemas_in(state, view.path()).ok(), requested.get(change.key()));
+            let is_secret = schemas.is_none_or(|it| it.key_rules(change.key().as_str()).hidden())
+                || requested.is_some_and(RequestedChange::is_hidden);
+            let result = changes::of_effect(state, change, requested.and_then(|it| it.value))?;
+            listed.push(result.mask_if(is_secret).view(view.path()));
         }
     }
     Ok(listed)

@@ -6,7 +6,7 @@ use std::ops::Bound;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::audit::AuditEvent;
-use confman_core::effect;
+use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{KeyChange, RequestState};
@@ -38,7 +38,7 @@ pub(super) async fn reverting(app: &App, namespace: &NamespacePath, id: &Request
             format!("publish request {id} has not published any value"),
         ));
     }
-    let names_deletions = app.reader.state().cluster_version() >= effect::CLUSTER_VERSION;
+    let names_deletions = app.reader.state().cluster_version() >= EFFECTIVE_VIEWS;
     let moved = app.list(move |view| {
         let published = request.effective_changes().map(|it| (it.key, it.published_version));
         let published: BTreeMap<_, _> = published.collect();
@@ -128,7 +128,7 @@ fn changes_since(
             changes.push(KeyChange::restoring(key, version.unwrap_or(0), live));
         }
     }
-    let is_supported = view.cluster()?.is_some_and(|it| it.version >= effect::CLUSTER_VERSION);
+    let is_supported = view.cluster()?.is_some_and(|it| it.version >= EFFECTIVE_VIEWS);
     let revision = is_supported.then(|| view.content_revision(namespace)).transpose()?;
     Ok(Some(Restore { changes, revision }))
 }

@@ -1,18 +1,22 @@
 //! Warnings about what a change means elsewhere or later. They inform reviewers, and `workflow.warnings: deny` ignores them.
 
-use confman_core::effect::{self, Edit, Effect, ViewEffect, is_protected};
+use std::time::Instant;
+
+use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriting_descendants, is_protected};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
+use confman_core::verdict::Reach;
 use confman_core::warning::Warning;
 use confman_formats::spring::Locks;
-use confman_schema::{ENCRYPTED, IMMUTABLE};
 use confman_store::{ReadError, SnapshotView};
 
 use super::super::view_schemas::ViewSchemas;
-use super::super::violations::{Purpose, Validator};
+use super::super::violations::{Purpose, Validator, forbids_undo};
 use super::super::{Judge, JudgeError};
 use super::{MayRead, listed};
+use crate::auth::access::{layers, lineage};
 use crate::time::now;
 
 /// The warning that `effect` changes values which would need more than `approvals`, or are frozen, if they were protected.
@@ -29,9 +33,18 @@ pub(super) fn unprotected(
     let bypassed = effect.indirectly_changed();
     let bypassed = bypassed.filter(|view| !is_protected(view.lineage(), &cluster) && is_stricter(view));
     let bypassed: Vec<_> = bypassed.collect();
-    let key = bypassed.iter().find_map(|view| view.changes().next());
+    // Before `inherit` is on, the ancestors' keys are not for this namespace's readers.
+    let layers = layers(state.namespaces(), effect.own().path());
+    let is_visible = |origin: &Origin| layers.contains(&origin.namespace) || may_read(&origin.namespace);
+    let is_known =
+        |key: &&KeyEffect| !effect.is_governance() || key.before().into_iter().chain(key.after()).any(is_visible);
+    let key = bypassed
+        .iter()
+        .find_map(|view| view.changes().find(is_known))
+        .map(KeyEffect::key);
+    let key = key.or(effect.merged_keys().first().filter(|_| !bypassed.is_empty()));
     let names = bypassed.iter().map(|view| name(view, effect, may_read));
-    let from = if cluster.version < effect::CLUSTER_VERSION {
+    let from = if cluster.version < EFFECTIVE_VIEWS {
         ", from cluster version 3 on,"
     } else {
         ""
@@ -42,7 +55,7 @@ pub(super) fn unprotected(
              workflow.protectInherited{from} to enforce them",
             listed(names)
         );
-        Warning::new(Warning::UNPROTECTED_DESCENDANT, key.key(), message)
+        Warning::new(Warning::UNPROTECTED_DESCENDANT, key, message)
     }))
 }
 
@@ -70,46 +83,80 @@ impl Judge {
             return Ok(warnings);
         }
         let schemas = ViewSchemas::of(self, state, effect)?;
-        let mut restored_plain = None;
-        for (key, rules) in schemas.key_rules(request.effective_changes().map(|change| change.key)) {
-            if rules.hidden() && !schemas.own_rules(key).hidden() {
-                let message = "the schema of a namespace below makes this key a secret, so no projection will have it";
-                warnings.push(Warning::new(Warning::SECRET_IN_DESCENDANT, key, message.to_owned()));
-            }
+        let keys = || request.effective_changes().map(|change| change.key);
+        warnings.extend(secret_in_descendant(&schemas, keys()));
+        if !has_undo {
+            return Ok(warnings);
+        }
+        for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.hidden()) {
             let live = state.live(&request.namespace, key)?.and_then(|live| live.value);
-            if restored_plain.is_none() && live.is_some_and(|value| !rules.is_protected(&value)) {
-                restored_plain = Some(key);
+            if live.is_some_and(|value| !rules.is_protected(&value)) {
+                let message = "an undo will be refused: it would store the old value of this secret in plain text";
+                warnings.push(Warning::new(Warning::UNDO_VIOLATES_SCHEMA, key, message.to_owned()));
+                return Ok(warnings);
             }
         }
-        if has_undo {
-            let found = Validator::new(self, state, edit, Purpose::LaterUndo).run(&schemas, may_read)?;
-            let violation = found.violations.first();
-            let (key, message) = match (restored_plain, violation) {
-                (Some(key), _) => (
-                    Some(key),
-                    format!("an undo will be refused: it would store the old value in plain text ({ENCRYPTED})"),
-                ),
-                (None, _) if found.changes_immutable => {
-                    let immutable = found.violations.iter().find(|it| it.keyword == IMMUTABLE);
-                    let key = immutable.and_then(|it| key_at(request, &it.pointer));
-                    (
-                        key,
-                        format!("an undo will be refused: it would change an immutable key ({IMMUTABLE})"),
-                    )
-                }
-                (None, Some(it)) => (
-                    key_at(request, &it.pointer),
-                    format!(
-                        "an undo would restore a schema violation: {}",
-                        format!("{} {}", it.pointer, it.message).trim()
-                    ),
-                ),
-                (None, None) => return Ok(warnings),
+        let found = Validator::new(self, state, edit, Purpose::LaterUndo).run(&schemas, may_read)?;
+        let worst = found
+            .violations
+            .iter()
+            .find(|it| forbids_undo(it))
+            .or(found.violations.first());
+        if let Some((violation, first)) = worst.zip(keys().next()) {
+            let consequence = if found.forbids_undo {
+                "an undo will be refused, since it would violate the schema"
+            } else {
+                "an undo would restore a schema violation"
             };
-            let key = key.or(request.effective_changes().map(|change| change.key).next());
-            warnings.extend(key.map(|key| Warning::new(Warning::UNDO_VIOLATES_SCHEMA, key, message)));
+            let what = format!("{} {}", violation.pointer, violation.message);
+            let key = key_at(request, &violation.pointer).unwrap_or(first);
+            warnings.push(Warning::new(
+                Warning::UNDO_VIOLATES_SCHEMA,
+                key,
+                format!("{consequence}: {}", what.trim()),
+            ));
         }
         Ok(warnings)
+    }
+
+    /// The warnings about a direct write of `edit`: what it means for descendants.
+    pub(crate) fn write_warnings(
+        &self,
+        state: &SnapshotView<'_>,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        may_read: MayRead<'_>,
+    ) -> Result<Vec<Warning>, JudgeError> {
+        let Some(mut effect) = Effect::of(state, &lineage(state.namespaces(), namespace), edit)? else {
+            return Ok(Vec::new());
+        };
+        effect.add_reach(&Reach {
+            merged: self.merged_into(state, &effect, edit, Instant::now())?,
+            ..Reach::default()
+        });
+        let (schemas, keys) = (
+            ViewSchemas::of(self, state, &effect)?,
+            edit.new_values().map(|(key, _)| key),
+        );
+        let unprotected = unprotected(state, &effect, 0, may_read)?;
+        Ok(unprotected
+            .into_iter()
+            .chain(secret_in_descendant(&schemas, keys))
+            .collect())
+    }
+
+    /// True if a direct write in `namespace` can have [`Self::write_warnings`]. It reads only memory.
+    pub(crate) fn may_warn_about_write(&self, namespace: &NamespacePath) -> Result<bool, ReadError> {
+        self.state.read(|state| {
+            let descendants = inheriting_descendants(state, namespace)?;
+            let Some(cluster) = state.cluster()?.filter(|_| !descendants.is_empty()) else {
+                return Ok(false);
+            };
+            Ok(descendants.iter().any(|it| {
+                it.settings.governance.schema.is_some()
+                    || !is_protected(&lineage(state.namespaces(), &it.path), &cluster)
+            }))
+        })
     }
 
     /// The same key below a final one is refused. Another spelling is a key of its own, except to Spring.
@@ -130,6 +177,16 @@ impl Judge {
         }
         Ok(warnings)
     }
+}
+
+fn secret_in_descendant<'k>(schemas: &ViewSchemas<'_>, keys: impl Iterator<Item = &'k ConfigKey>) -> Vec<Warning> {
+    let message = "the schema of a namespace below makes this key a secret, so no projection will have it";
+    let secrets = schemas
+        .key_rules(keys)
+        .filter(|(key, rules)| rules.hidden() && !schemas.own_rules(key).hidden());
+    secrets
+        .map(|(key, _)| Warning::new(Warning::SECRET_IN_DESCENDANT, key, message.to_owned()))
+        .collect()
 }
 
 fn overridden_by_final(key: &ConfigKey, ancestor: &NamespacePath) -> Warning {

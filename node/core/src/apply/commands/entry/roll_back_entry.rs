@@ -6,15 +6,13 @@ use std::collections::BTreeSet;
 use crate::access::Action;
 use crate::apply::Accepted;
 use crate::apply::caller::{check_channel, is_managed_from};
-use crate::apply::context::{
-    Context, Lineage, Step, Stop, check_length, check_may, check_names_no_namespace, id_of_entry,
-};
-use crate::apply::inheritance::{effect_of_write, review_needed};
+use crate::apply::context::{Context, Step, Stop, check_length, check_may, check_names_no_namespace, id_of_entry};
+use crate::apply::inheritance::{effect_of, rollback_needs_review};
 use crate::apply::validation::{Judged, check, check_protected};
 use crate::apply::workflow::opening::{Opening, earlier, open};
 use crate::apply::workflow::publish::{NewVersion, check_not_final};
 use crate::audit::AuditAction;
-use crate::effect::{Edit, Effect};
+use crate::effect::Edit;
 use crate::namespace::{each, effective_workflow};
 use crate::proposal::RollBackEntry;
 use crate::publish_request::{Operation, RequestSpec, Terms};
@@ -30,12 +28,17 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     check_may(&caller.actor, Action::Rollback, &lineage, &command.namespace)?;
     check_names_no_namespace(context, &command.namespace, &command.key)?;
     let mut at_once = effective_workflow(each(&lineage)).rolls_back_at_once();
-    let effect = at_once
-        .then(|| effect(context, command, &lineage))
-        .transpose()?
-        .flatten();
-    if let Some(effect) = &effect {
-        at_once = review_needed(context, effect, &caller, true)?.is_none();
+    let mut effect = None;
+    // A version that is gone is refused below.
+    let version = context
+        .view
+        .version(&command.namespace, &command.key, command.to_version);
+    if let Some(version) = version.map_err(Stop::Fault)?.filter(|_| at_once) {
+        let (edit, cluster) = (Edit::value(&command.key, version.value.as_ref()), context.cluster()?);
+        effect = effect_of(context, &lineage, &edit, command.verdict.as_ref())?;
+        at_once = !effect
+            .as_ref()
+            .is_some_and(|it| rollback_needs_review(it, &version, cluster));
     }
     check_channel(&lineage, &caller, at_once || is_managed_from(&lineage, &caller))?;
     if !at_once {
@@ -87,22 +90,6 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         comment: Some(note),
     };
     write(context, (&caller, &judged), new, (live.as_ref(), by))
-}
-
-/// None also if the version is gone, which is refused later.
-fn effect<V: StateView>(
-    context: &Context<'_, V>,
-    command: &RollBackEntry,
-    lineage: &Lineage,
-) -> Step<Option<Effect>, V> {
-    let version = context
-        .view
-        .version(&command.namespace, &command.key, command.to_version);
-    let Some(version) = version.map_err(Stop::Fault)? else {
-        return Ok(None);
-    };
-    let edit = Edit::value(&command.key, version.value.as_ref());
-    effect_of_write(context, lineage, &edit, command.verdict.as_ref())
 }
 
 fn spec(command: &RollBackEntry) -> RequestSpec {

@@ -44,8 +44,14 @@ fn publish_if_due<V: StateView>(
     let verdict = command.verdict.as_ref();
     let effect = effect_of_request(context, &request, lineage, verdict)?;
     let effect = effect.as_ref();
-    if is_frozen(context, effect)? {
-        return Ok(Accepted::unchanged(Outcome::Request(Box::new(request))));
+    let is_frozen = is_frozen(context, effect)?;
+    if let Some(frozen) = effect.filter(|_| is_frozen) {
+        // Only the verdict may know of the frozen namespace. Once recorded, reviewers see it and the leader waits for it.
+        let before = request.clone();
+        request.raise_requirements(frozen, context.cluster()?);
+        let mut journal = Journal::new(context);
+        journal.put_all((request != before).then(|| Change::PutRequest(Box::new(request.clone()))));
+        return Ok(journal.accept(Outcome::Request(Box::new(request))));
     }
     let is_manual = request.spec().is_some() && effective_workflow(each(lineage)).waits_for_publisher();
     let refusal = is_manual.then_some("workflow.publish has become manual");

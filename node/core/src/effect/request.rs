@@ -1,0 +1,123 @@
+//! The effect of a publish request: computing it, recording it at submission, and comparing it with what was recorded.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::{Edit, Effect, KeyEffect};
+use crate::cluster::ClusterRecord;
+use crate::digest::Digest;
+use crate::entry::Origin;
+use crate::ids::ConfigKey;
+use crate::namespace::ConfigNamespace;
+use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, Subject};
+use crate::reviewers::is_submitted_by_machine;
+use crate::state::StateView;
+use crate::value::ConfigValue;
+
+impl PublishRequest {
+    /// What publishing it in `namespace` would do; none if it cannot alter a view.
+    pub fn edit(&self, namespace: &ConfigNamespace) -> Option<Edit<'_>> {
+        match &self.subject {
+            Subject::Key(_) => Some(self.value_edit()),
+            Subject::Governance(change) => match change.as_ref() {
+                GovernanceChange::Entry { key, meta } => Some(Edit::Final(key, meta.is_final)),
+                GovernanceChange::Settings(change) => {
+                    let is_flipped = change.settings.governance.inherit != namespace.settings.governance.inherit;
+                    is_flipped.then_some(Edit::Settings(&change.settings))
+                }
+                GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) | GovernanceChange::Cluster(_) => None,
+            },
+        }
+    }
+
+    /// The edit of its keys, including those that already are as requested.
+    pub fn value_edit(&self) -> Edit<'_> {
+        Edit::Values(self.changes().map(|change| (change.key, change.value)).collect())
+    }
+
+    /// The values that an undo puts back; none for a key that it deletes.
+    pub fn replaced_values<V: StateView>(&self, view: &V) -> Result<Vec<(&ConfigKey, Option<ConfigValue>)>, V::Error> {
+        let bases = self.effective_changes().map(|change| {
+            let base = view.version(&self.namespace, change.key, change.base_version)?;
+            Ok((change.key, base.and_then(|base| base.value)))
+        });
+        bases.collect()
+    }
+
+    /// The effect of publishing it now; none if it cannot alter a view. `lineage` is that of its namespace.
+    pub fn effect<V: StateView>(&self, view: &V, lineage: &[Arc<ConfigNamespace>]) -> Result<Option<Effect>, V::Error> {
+        let Some(edit) = lineage.first().and_then(|own| self.edit(own)) else {
+            return Ok(None);
+        };
+        let mut effect = Effect::of(view, lineage, &edit)?;
+        if let Some((effect, recorded)) = effect.as_mut().zip(self.inheritance.as_ref()) {
+            effect.add_reach(&recorded.reach);
+        }
+        Ok(effect)
+    }
+
+    /// Records `effect` at submission.
+    pub(crate) fn record_effect(&mut self, effect: &Effect, cluster: &ClusterRecord) {
+        self.inheritance = Some(Box::new(Inheritance {
+            inherited: effect.inherited().clone(),
+            revealed: effect.revealed_digest(),
+            ..Inheritance::default()
+        }));
+        self.raise_requirements(effect, cluster);
+    }
+
+    /// Adds what the namespaces changed by `effect` require. Requirements never drop while a request is open.
+    pub fn raise_requirements(&mut self, effect: &Effect, cluster: &ClusterRecord) {
+        let required = self.approvals_for(effect, cluster);
+        if required > self.required_approvals && self.spec().is_none() {
+            self.inheritance.get_or_insert_default().counts_publishers = true;
+        }
+        self.required_approvals = self.required_approvals.max(required);
+        if !effect.reach.is_empty() {
+            self.inheritance.get_or_insert_default().reach.add(&effect.reach);
+        }
+    }
+
+    /// Approvals that the protected namespaces changed by `effect` require; one more if a machine submitted it.
+    pub(crate) fn approvals_for(&self, effect: &Effect, cluster: &ClusterRecord) -> u8 {
+        let required = effect.required_approvals(cluster);
+        required + u8::from(required > 0 && is_submitted_by_machine(self, &cluster.identity))
+    }
+
+    /// The keys that it deletes and that would now inherit another value than at submission.
+    pub fn outdated_reveals<'a>(&'a self, effect: &'a Effect) -> impl Iterator<Item = &'a ConfigKey> {
+        let is_outdated_below = self.reveals_other_values(effect);
+        let deleted = self.effective_changes().filter(|change| change.value.is_none());
+        deleted.map(|change| change.key).filter(move |key| {
+            let was_final = || effect.own().key(key).is_some_and(KeyEffect::was_final);
+            self.inherits_other_value(key, effect) || (is_outdated_below && was_final())
+        })
+    }
+
+    /// True if `key`, which `effect` deletes, would inherit another value than the recorded one.
+    pub(crate) fn inherits_other_value(&self, key: &ConfigKey, effect: &Effect) -> bool {
+        let digest = |origins: &BTreeMap<ConfigKey, Origin>| origins.get(key).map(|origin| origin.digest);
+        let recorded = self.inheritance.as_ref();
+        recorded.is_some_and(|recorded| digest(&recorded.inherited) != digest(effect.inherited()))
+    }
+
+    /// True if what `final` or `inherit` would bring into the views differs from what it was at submission.
+    pub(crate) fn reveals_other_values(&self, effect: &Effect) -> bool {
+        let recorded = self.inheritance.as_ref();
+        recorded.is_some_and(|recorded| recorded.revealed != effect.revealed_digest())
+    }
+}
+
+impl Effect {
+    /// Digest of the stored values that come into some view because a final key goes, or `final` or `inherit` changes.
+    fn revealed_digest(&self) -> Option<Digest> {
+        // A final key may override only other spellings, and then no view of that key changes.
+        let is_revealed = |key: &&KeyEffect| key.changes_value() || !self.final_keys().is_empty();
+        let own = self.own.keys().filter(|_| self.is_governance).filter(is_revealed);
+        let overrides = self.descendants.iter().flat_map(|view| view.overrides.values());
+        let keys = own.chain(overrides.filter(|key| key.changes_value()));
+        let stored = keys.filter_map(|key| Some((&key.key, key.after().filter(|it| !it.is_new())?.digest)));
+        let revealed: BTreeSet<_> = stored.collect();
+        (!revealed.is_empty()).then(|| Digest::of_canonical(&revealed))
+    }
+}
