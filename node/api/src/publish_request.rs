@@ -216,8 +216,8 @@ pub struct ReviewView {
     /// Empty once it is decided.
     #[schema(value_type = Vec<String>)]
     pub eligible_approvers: BTreeSet<Principal>,
-    /// Why approving it would publish nothing: the keys of an open change set that have a newer version, and the deleted keys of
-    /// any open request that would now inherit another value.
+    /// Why approving it would publish nothing: the keys of an open change set that have a newer version, the deleted keys of
+    /// any open request that would now reveal another value, and the keys that have changed since `expectedRevision`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub outdated_keys: Vec<ConfigKey>,

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use confman_node::cli::dev::People;
+use confman_node::tasks::webhooks::Options;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -223,6 +224,26 @@ async fn released_data_reads_the_same_at_the_newest_cluster_version() {
         cluster.kill(0);
         start(&mut cluster).await;
         assert_unchanged_and_usable(&recording, &cluster).await;
+        if recording.release.cluster_version == 2 {
+            version_two::protect_after_upgrade(&recording, &cluster).await;
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dev_mode_opens_a_released_volume() {
+    for recording in Recording::all() {
+        std::fs::rename(recording.path("stopped"), recording.path("node")).expect("the volume was recorded");
+        std::fs::write(recording.path("cluster-id"), CLUSTER_ID).expect("a writable directory");
+        let key = "confman_test_0123456789abcdef0123456789abcdef";
+        let started = confman_node::cli::dev::start(recording.directory.path(), 0, key, Options::default()).await;
+        let node = started.expect("the node starts");
+        let cluster = node.app().reader.state().cluster().expect("the recorded cluster");
+        assert_eq!(
+            (cluster.cluster_id.as_str(), cluster.initial_version),
+            (CLUSTER_ID, None)
+        );
+        node.stop().await;
     }
 }
 

@@ -3,6 +3,7 @@
 mod audit_trail;
 mod declarations;
 mod deeds;
+mod descendants;
 mod diffs;
 mod effective;
 mod governance;

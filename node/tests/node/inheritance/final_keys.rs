@@ -3,7 +3,9 @@
 use confman_api::problem::ProblemType;
 use serde_json::json;
 
-use super::tree::{Tree, assert_rejected, assert_violates, changes, each, frozen, reviewed, schema, unfrozen};
+use super::tree::{
+    Tree, assert_rejected, assert_violates, changes, each, frozen, reviewed, schema, summaries, unfrozen,
+};
 
 /// The parent's `db` is marked final and deleted, and the child has published its own.
 async fn with_dormant_final(tree: Tree) -> Tree {
@@ -220,4 +222,32 @@ async fn a_final_request_shows_its_effect_and_is_superseded_if_the_value_changes
     let effective = &request["review"]["effective"];
     assert_eq!(each(effective, "namespace"), [&tree.child]);
     assert_eq!(each(effective, "summary"), [format!("443 → 80 (from {})", tree.parent)]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reviewers_see_what_a_final_value_replaces_and_reveals_in_descendants() {
+    let tree = with_dormant_final(Tree::new(json!({}), json!({})).await).await;
+    let inherited = format!("\"new\" (from {})", tree.parent);
+    let revival = tree.open(&tree.parent, changes(json!({"db": "new"}))).await;
+    assert_eq!(summaries(&revival), [format!("\"reviewed\" → {inherited}")]);
+    assert_eq!(tree.approve_by(&revival, &["bob"]).await["state"], "Published");
+
+    let deletion = tree.open(&tree.parent, changes(json!({"db": null}))).await;
+    assert_eq!(summaries(&deletion), [format!("{inherited} → \"reviewed\"")]);
+    tree.delete(&tree.child, "db").await.assert_status(200);
+    assert_eq!(tree.read(&deletion).await["review"]["outdatedKeys"], json!(["db"]));
+    let approved = tree.decide("pat", &deletion, "approve").await;
+    approved.assert_problem(ProblemType::Superseded);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn publishers_give_the_approvals_for_final_that_admins_are_too_few_for() {
+    let tree = Tree::new(json!({}), reviewed(3)).await;
+    tree.publish(&tree.child, json!({"db": "reviewed"})).await;
+    tree.write(&tree.parent, "db", json!("fixed")).await.assert_status(200);
+    let request = tree.pending(&tree.set_final("db", true).await).await;
+    assert_eq!(request["review"]["needsAdmin"], true);
+    let without_admin = tree.approve_by(&request, &["pat", "pam", "pia"]).await;
+    assert_eq!(without_admin["state"], "PendingReview");
+    assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "Published");
 }

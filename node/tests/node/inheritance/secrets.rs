@@ -167,3 +167,11 @@ async fn plain_values_are_not_published_once_a_child_marks_them_encrypted() {
     assert_not_sealed(&tree.undo(&undoable).await);
     assert_not_sealed(&tree.decide("pat", &older, "approve").await);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_direct_write_warns_that_a_child_makes_the_key_a_secret() {
+    let tree = Tree::new(json!({}), encrypted("url")).await;
+    let written = tree.write(&tree.parent, "url", json!("https://db")).await;
+    written.assert_status(200);
+    assert_eq!(warnings(&written.json()), ["SecretInDescendant"]);
+}

@@ -175,3 +175,18 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
         assert_eq!(value(cluster, key).await, expected, "{key}");
     }
 }
+
+/// At cluster version 3 the parent's writes are validated and warned about, and need approval once an admin turns protection on.
+pub(super) async fn protect_after_upgrade(recording: &Recording, cluster: &Cluster) {
+    let (api, team) = (cluster.api(0), Team::of(cluster, &recording.people()));
+    api.put("/config/env/replicas", json!(11)).await.assert_status(422);
+    let written = api.put("/config/env/replicas", json!(5)).await;
+    assert_eq!(written.json()["warnings"][0]["code"], "UnprotectedDescendant");
+
+    let workflow = json!({"workflow": {"protectInherited": true}});
+    team.ada
+        .put("/namespaces/env/prod:workflow", workflow)
+        .await
+        .assert_status(200);
+    api.put("/config/env/replicas", json!(6)).await.assert_status(409);
+}

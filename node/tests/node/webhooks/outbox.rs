@@ -138,6 +138,45 @@ async fn a_publish_leads_to_one_signed_delivery_whatever_another_target_does() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_request_is_delivered_with_its_effective_values_unless_the_target_opts_out() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let node = start(folder.path()).await;
+    let with = |name: &str, receiver: &Receiver, field: &str, value: Value| {
+        let mut target = target(name, receiver);
+        target[field] = value;
+        target
+    };
+    let receiver = async || Receiver::plain(Answer::status(200, "")).await;
+    let (generic, slack, opted_out) = (receiver().await, receiver().await, receiver().await);
+    let targets = [
+        target("generic", &generic),
+        with("slack", &slack, "format", json!("slack")),
+        with("opted-out", &opted_out, "values", json!(false)),
+    ];
+    let schema = json!({"properties": {"password": {"x-confman-encrypted": true}}}).to_string();
+    settle(
+        &node,
+        json!({"governance": {"schema": {"inline": schema}}, "webhooks": targets}),
+    )
+    .await;
+    api(&node).put("/config/timeout", json!(30)).await.assert_status(200);
+    let changes = json!([{"key": "timeout", "value": 3}, {"key": "password", "text": "canary"}]);
+    let request = json!({"namespace": "/teams", "changes": changes});
+    api(&node).post("/publish-requests", request).await.assert_status(201);
+
+    let body = async |receiver| serde_json::from_slice::<Value>(&first_of(receiver).await.body).expect("JSON");
+    let lines = ["timeout: 30 (from /) → 3", "password: (none) → (secret)"];
+    assert_eq!(body(&generic).await["data"]["changes"], json!(lines));
+    assert_eq!(body(&slack).await["blocks"][2]["text"]["text"], lines.join("\n"));
+    let without = body(&opted_out).await;
+    assert_eq!(
+        (&without["data"]["keys"], without["data"].get("changes")),
+        (&json!(2), None)
+    );
+    node.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_delivery_survives_the_restart_of_its_sender() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let receiver = Receiver::plain(Answer::status(500, "")).await;

@@ -1,20 +1,24 @@
 //! What a reviewer needs to know of a request: what it changes, who has agreed, who may.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 
 use confman_api::diff::{DiffEntryView, DiffView};
+use confman_api::limits;
 use confman_api::publish_request::{ReviewView, WaitingView};
+use confman_api::watch::ChangeKind;
 use confman_core::cluster::{ClusterGovernance, ClusterRecord};
 use confman_core::diff::diff;
 use confman_core::effect::{Effect, FROZEN_DESCENDANT};
 use confman_core::hold::Hold;
 use confman_core::identity::Identity;
+use confman_core::ids::ConfigKey;
 use confman_core::json::pointer_token;
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
 use confman_core::reviewers::{approvals, eligible_subjects};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
-use confman_store::{ReadError, SnapshotView};
+use confman_store::{AuditPosition, AuditRange, Order, ReadError, SnapshotView, Take};
 use serde::Serialize;
 
 use crate::auth::access::lineage;
@@ -52,9 +56,10 @@ pub(super) fn of(
             }
         }
     }
-    for key in effect.into_iter().flat_map(|effect| request.outdated_reveals(effect)) {
-        if !outdated_keys.contains(key) {
-            outdated_keys.push(key.clone());
+    let reveals = effect.into_iter().flat_map(|effect| request.outdated_reveals(effect));
+    for key in reveals.cloned().chain(changed_since_revision(view, request)?) {
+        if !outdated_keys.contains(&key) {
+            outdated_keys.push(key);
         }
     }
     let results = request
@@ -88,6 +93,37 @@ pub(super) fn of(
         waiting,
         refusals: None,
     })
+}
+
+/// The first keys that have changed since the revision that an open request expects.
+fn changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Vec<ConfigKey>, ReadError> {
+    let expected = request.spec().and_then(|spec| spec.expected_revision);
+    let Some(index) = expected.filter(|_| !request.state.is_final()) else {
+        return Ok(Vec::new());
+    };
+    let revision = view.content_revision(&request.namespace)?;
+    if revision <= index {
+        return Ok(Vec::new());
+    }
+    let range = AuditRange {
+        from: Bound::Excluded(AuditPosition { index, seq: u32::MAX }),
+        to: Bound::Included(AuditPosition {
+            index: revision,
+            seq: u32::MAX,
+        }),
+        order: Order::NewestFirst,
+        limit: limits::PAGE_DEFAULT.value,
+        walk: limits::AUDIT_WALK.value,
+    };
+    let page = view.audit_below(&request.namespace, range, |event| {
+        let is_change = ChangeKind::of(event.action) == ChangeKind::Values && event.change.is_some();
+        if is_change && event.resource.namespace == request.namespace {
+            Take::Keep
+        } else {
+            Take::PassOver
+        }
+    })?;
+    Ok(page.items.into_iter().filter_map(|event| event.resource.key).collect())
 }
 
 /// The freeze of a protected namespace that the request would wait for.

@@ -1,0 +1,47 @@
+//! The bounds on a change above many namespaces.
+
+use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::effect::MAX_DESCENDANTS;
+use confman_core::namespace::{Governance, Workflow};
+use confman_core::outcome::Rejection;
+use confman_core::proposal::{Command, RaiseClusterVersion};
+use confman_core::state::Change;
+use confman_testing::builders::{path, stored_namespace};
+use confman_testing::world::World;
+
+fn add_children(world: &mut World, numbers: std::ops::Range<usize>, inherit: bool) {
+    let child = |number| {
+        let governance = Governance {
+            inherit,
+            ..Governance::inherited()
+        };
+        Change::PutNamespace(Box::new(stored_namespace(
+            path(&format!("/payments/c{number}")),
+            governance,
+        )))
+    };
+    world.state.commit(numbers.map(child).collect());
+}
+
+#[test]
+fn a_write_above_too_many_inheriting_namespaces_is_refused_from_cluster_version_3() {
+    let mut world = World::with_payments(Workflow {
+        require_approval: false,
+        ..Workflow::REVIEWED
+    });
+    add_children(&mut world, 0..MAX_DESCENDANTS + 1, true);
+    world.put("bob", "1").expect("no limit before version 3");
+
+    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: EFFECTIVE_VIEWS });
+    world.apply(raise).expect("a higher version");
+    let refused = world.put("bob", "2");
+    assert!(matches!(&refused, Err(Rejection::InvalidField { detail, .. }) if detail.contains("20000")));
+
+    add_children(&mut world, 0..1, false);
+    let accepted = world.propose(confman_testing::builders::writing("bob", "/payments", "rate", "2"));
+    let listed = accepted
+        .changes
+        .iter()
+        .filter(|it| matches!(it, Change::ListInheritedEvent { .. }));
+    assert_eq!(listed.count(), MAX_DESCENDANTS, "{:?}", accepted.result);
+}

@@ -1,0 +1,50 @@
+//! What rules on inherited values show never goes beyond what the reader may read.
+
+use serde_json::json;
+
+use super::tree::{Tree, assert_rejected, encrypted, merged, reviewed, users, warnings};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recreated_namespace_does_not_list_the_events_that_its_predecessor_inherited() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.write(&tree.parent, "k", json!("canary")).await.assert_status(200);
+    let deleted = tree.user("ada").delete(&format!("/namespaces{}", tree.child)).await;
+    deleted.assert_status(204);
+    let isolated = json!({"inherit": false, "roles": {"viewer": users(&["kim"])}});
+    tree.create(&tree.child, isolated).await.assert_status(200);
+    let audit = tree.user("kim").get(&format!("/audit{}?values=true", tree.child)).await;
+    assert!(
+        audit
+            .of_items("resource")
+            .iter()
+            .all(|it| it["namespace"] == tree.child)
+    );
+    assert!(audit.text.contains("namespace.created") && !audit.text.contains("canary"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_admin_cannot_show_new_subjects_a_secret_that_was_stored_before_its_schema() {
+    let tree = Tree::parent(json!({})).await;
+    tree.write(&tree.parent, "pw", json!("plain")).await.assert_status(200);
+    tree.govern(&tree.parent, encrypted("pw")).await;
+    let created = tree
+        .create(&tree.child, json!({"roles": {"viewer": users(&["kim"])}}))
+        .await;
+    assert_rejected(&created, "looseningNeedsApproval");
+    tree.create(&tree.child, json!({})).await.assert_status(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn asking_to_inherit_does_not_show_the_parents_keys() {
+    let isolated = json!({"inherit": false, "roles": {"admin": users(&["kim"])}});
+    let tree = Tree::unprotected(merged(reviewed(3), isolated)).await;
+    let written = tree.write(&tree.parent, "canary-key", json!("canary-value")).await;
+    written.assert_status(200);
+    let request = tree
+        .pending(&tree.update(&tree.child, json!({"inherit": true})).await)
+        .await;
+    assert_eq!(warnings(&request), ["UnprotectedDescendant"]);
+    let seen = tree.user("kim").get(&super::tree::path(&request)).await;
+    seen.assert_status(200);
+    assert!(!seen.text.contains("canary"), "{}", seen.text);
+}

@@ -1,0 +1,43 @@
+//! An instant rollback brings back only what a protected namespace has had approved.
+
+use serde_json::json;
+
+use super::tree::{Tree, reviewed};
+
+/// An unreviewed parent with instant rollback, which its reviewed child inherits.
+async fn with_instant_rollback() -> Tree {
+    let tree = Tree::parent(json!({})).await;
+    let workflow = json!({"requireApproval": false, "rollback": "instant"});
+    tree.govern(&tree.parent, json!({"workflow": workflow})).await;
+    tree.create(&tree.child, reviewed(1)).await.assert_status(200);
+    tree
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rolling_a_parent_back_to_an_unreviewed_version_needs_approval() {
+    let tree = with_instant_rollback().await;
+    tree.publish(&tree.child, json!({"k": "own"})).await;
+    let written = tree.write(&tree.parent, "k", json!("unreviewed")).await;
+    written.assert_status(200);
+    tree.publish(&tree.parent, json!({"k": "reviewed"})).await;
+    tree.publish(&tree.parent, json!({"k": "latest"})).await;
+    tree.publish(&tree.child, json!({"k": null})).await;
+
+    tree.roll_back(&tree.parent, "k", 1).await.assert_status(202);
+    assert_eq!(tree.effective(&tree.child, "k").await, "latest");
+    tree.roll_back(&tree.parent, "k", 2).await.assert_status(200);
+    assert_eq!(tree.effective(&tree.child, "k").await, "reviewed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rolling_back_to_a_deletion_needs_approval_if_it_reveals_an_inherited_value() {
+    let tree = with_instant_rollback().await;
+    for value in [json!(1), json!(null), json!(3)] {
+        tree.publish(&tree.child, json!({"k": value, "alone": value})).await;
+    }
+    let written = tree.write(&tree.parent, "k", json!("unreviewed")).await;
+    written.assert_status(200);
+    tree.roll_back(&tree.child, "k", 2).await.assert_status(202);
+    assert_eq!(tree.effective(&tree.child, "k").await, 3);
+    tree.roll_back(&tree.child, "alone", 2).await.assert_status(200);
+}
