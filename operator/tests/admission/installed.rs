@@ -87,7 +87,7 @@ async fn only_admission_writes_the_public_keys() {
 async fn a_check_tells_what_works_and_what_does_not() {
     World::empty().await;
     let client = confman_operator_testing::kubernetes::client("admin").await;
-    let [admission, policies, operator] = check(&client, "confman-system", Duration::from_secs(5)).await;
+    let [admission, policies, operator] = Box::pin(check(&client, "confman-system", Duration::from_secs(5))).await;
     assert_eq!((admission.1, policies.1), (Ok(()), Ok(())));
     let why = operator.1.expect_err("no operator runs here");
     assert!(
