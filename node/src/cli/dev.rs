@@ -173,6 +173,10 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, people: &People) -> anyho
         .wait(Some(LEADER_TIMEOUT))
         .current_leader(own, "this node leads")
         .await?;
+    // An existing cluster may be at a version that does not allow this command.
+    if app.reader.state().cluster().is_some() {
+        return Ok(());
+    }
     let command = Command::InitialiseCluster(InitialiseCluster {
         cluster_id,
         kubernetes_namespace: "dev".to_owned(),
@@ -188,8 +192,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, people: &People) -> anyho
         stamp_key: None,
         identity: people.identity().with_defaults(),
         delegations: Delegations::default(),
-        // An existing cluster may be at an earlier version, and ignores this command anyway.
-        initial_version: app.reader.state().cluster().is_none().then_some(EFFECTIVE_VIEWS),
+        initial_version: Some(EFFECTIVE_VIEWS),
     });
     let origin = Origin {
         credential: Credential::Courier,
