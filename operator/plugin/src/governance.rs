@@ -259,8 +259,7 @@ impl Change {
         });
         let review = found.review.as_ref();
         let difference = review.and_then(|review| review.diff.as_ref());
-        let several = review.filter(|review| review.approvals_needed > 1);
-        let approvals = several.map(|it| format!("{} of {}", it.approvals_counted.len(), it.approvals_needed));
+        let approvals = review.and_then(inheritance::governance_approvals);
         let held = review.and_then(|review| review.waiting.as_ref());
         Ok(Self {
             loosens: loosened.unwrap_or_default(),

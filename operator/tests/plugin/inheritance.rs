@@ -4,6 +4,7 @@ use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::{ensure, eventually};
 use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::rbac::v1::RoleBinding;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::Api;
 use serde_json::{Value, json};
@@ -216,7 +217,7 @@ async fn reviewers_see_inherited_values_and_a_changed_one_outdates_pruning() {
     let message = tree.requests.wait_reason(&single, "Outdated").await;
     assert!(message.starts_with("deleting port would now reveal"), "{message}");
     assert!(tree.sets.wait_reason("app", "Outdated").await.contains("resubmit app"));
-    assert_shows(&tree.approve(&pruning, "bob"), 3, &["reveal another inherited value"]);
+    assert_shows(&tree.approve(&pruning, "bob"), 3, &["would now reveal another value"]);
     assert!(
         tree.sets
             .wait_reason("app", "Superseded")
@@ -264,12 +265,25 @@ async fn approved_change_of_inherit_waits_for_a_freeze() {
     let tree = Tree::of(Cluster::serving().await).await;
     tree.publish("payments/limit 1");
     let until = Timestamp::now() + SignedDuration::from_hours(1);
-    let admins = json!({"admin": ["user:platform", "user:bob"]});
-    tree.create_child(json!({"freeze": {"until": until.to_string()}, "roles": admins}))
+    tree.create_child(json!({"freeze": {"until": until.to_string()}, "workflow": {"minApprovers": 2}}))
         .await;
     tree.namespaces.wait_condition("eu", "Ready", "True").await;
     let message = tree.change("eu", json!({"inherit": false}), "WaitingForReviews").await;
-    assert!(message.contains("is frozen"), "{message}");
+    assert!(
+        message.contains("0 of 2 approvals; publishers count") && message.contains("is frozen"),
+        "{message}"
+    );
+    // Cleo is only a publisher, but reviewing a ConfigNamespace takes a Kubernetes right of its own.
+    let bindings = tree.cluster.world.api::<RoleBinding>("admin").await;
+    let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "confman-governor"});
+    let binding =
+        json!({"metadata": {"name": "cleo"}, "subjects": [{"kind": "User", "name": "cleo"}], "roleRef": role});
+    bindings.must_create(binding).await;
+    assert_shows(
+        &tree.approve("namespace/eu", "cleo"),
+        0,
+        &["0 of 2 approvals", "you approved"],
+    );
     let shown = [
         "limit: 1 (from /teams/payments) → (none)",
         "is approved; /teams/payments/eu is frozen",

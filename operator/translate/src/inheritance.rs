@@ -1,11 +1,11 @@
 //! What reviewers are told about inheritance, in the same words in a status and in the plugin.
 
 use confman_api::effective_change::EffectiveChangeView;
-use confman_api::publish_request::PublishRequestView;
+use confman_api::publish_request::{PublishRequestView, ReviewView};
 
 use crate::text::{cut, printable};
 
-/// What `needsAdmin` asks for.
+/// What `needsAdmin` asks of a request for values.
 pub const NEEDS_ADMIN: &str = "an admin of the namespace and of its parent must be among the approvers, because it \
                                overrides a descendant's value as final";
 
@@ -25,6 +25,17 @@ pub fn lines(request: &PublishRequestView) -> Vec<String> {
     };
     let changes = request.review.iter().flat_map(|review| &review.effective);
     changes.map(line).collect()
+}
+
+/// The approvals of a governance change, such as `1 of 2 approvals`; none if one is enough.
+pub fn governance_approvals(review: &ReviewView) -> Option<String> {
+    let (counted, needed) = (review.approvals_counted.len(), review.approvals_needed);
+    let by_whom = if review.needs_admin {
+        "; publishers count, if an admin of the namespace and of its parent is among the approvers"
+    } else {
+        ""
+    };
+    (needed > 1).then(|| format!("{counted} of {needed} approvals{by_whom}"))
 }
 
 /// As many of `lines` as a status has room for, and a count of the rest.

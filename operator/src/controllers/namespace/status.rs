@@ -3,6 +3,7 @@
 use confman_api::digest::Digest;
 use confman_api::internal::{ConfigNamespace as Declared, RequestState};
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance};
+use confman_translate::inheritance::governance_approvals;
 use confman_translate::mac::{signed_digest, status_digests};
 use confman_translate::pending::shown;
 use confman_translate::terms::FROZEN;
@@ -144,8 +145,7 @@ fn waits(
         what.unwrap_or_default(),
         how_to_agree(object)
     )];
-    let several = review.filter(|review| review.approvals_needed > 1);
-    parts.extend(several.map(|it| format!("{} of {} approvals", it.approvals_counted.len(), it.approvals_needed)));
+    parts.extend(review.and_then(governance_approvals));
     parts.extend(held.map(|held| held.message.clone()));
     ("WaitingForReviews", parts.join("; "))
 }
