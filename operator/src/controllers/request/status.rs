@@ -227,6 +227,9 @@ fn outdated(request: &PublishRequestView) -> Option<String> {
     let key = review.outdated_keys.first()?;
     let change = request.changes.iter().find(|change| change.key == *key);
     Some(match change.map(|change| change.operation) {
+        None if request.key.as_ref() != Some(key) => {
+            format!("{key} has changed since spec.expectedRevision, so approving this request publishes nothing")
+        }
         None => format!("deleting {key} would now reveal another value, so approving it publishes nothing"),
         Some(Operation::Delete) => format!(
             "{key} has a newer version or would now inherit another value, so approving this change set publishes nothing"
