@@ -1,11 +1,15 @@
 //! A namespace's rules protect its effective view: schemas, approvals, freezes and diffs count inherited values.
 
 mod creation;
+mod disclosure;
 mod final_keys;
+mod histories;
 mod protection;
 mod restore;
 mod review;
+mod rollback;
 mod schemas;
 mod secrets;
+mod spring;
 mod tree;
 mod undo;

@@ -201,13 +201,25 @@ async fn marking_final_needs_the_childs_approvals_and_waits_for_its_freeze() {
     tree.govern(&tree.child, frozen()).await;
     let request = tree.pending(&tree.set_final("db", true).await).await;
     assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "PendingReview");
-    tree.decide("pat", &request, "approve").await.assert_status(403);
-    let held = tree.approve_by(&request, &["amy"]).await;
+    let held = tree.approve_by(&request, &["pat"]).await;
     assert_eq!(held["review"]["waiting"]["reason"], "Frozen", "{held}");
     assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
     tree.govern(&tree.child, unfrozen()).await;
     assert_eq!(tree.finished(&request).await["state"], "Published");
     assert_eq!(tree.effective(&tree.child, "db").await, "final");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn publishers_alone_cannot_approve_marking_final() {
+    let tree = Tree::new(json!({}), reviewed(2)).await;
+    tree.publish(&tree.child, json!({"db": "reviewed"})).await;
+    tree.publish(&tree.parent, json!({"db": "final"})).await;
+    let request = tree.pending(&tree.set_final("db", true).await).await;
+    for publisher in ["pat", "pam", "pia"] {
+        tree.decide(publisher, &request, "approve").await;
+    }
+    assert_eq!(tree.read(&request).await["state"], "PendingReview");
+    assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "Published");
 }
 
 #[tokio::test(flavor = "multi_thread")]

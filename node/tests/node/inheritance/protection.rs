@@ -182,6 +182,15 @@ async fn changing_inherit_needs_the_namespaces_approvals_and_waits_for_a_freeze_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn loosening_in_the_same_request_does_not_lower_the_approvals_for_inherit() {
+    let tree = Tree::new(json!({}), merged(reviewed(2), json!({"inherit": false}))).await;
+    tree.publish(&tree.parent, json!({"port": 80})).await;
+    let both = json!({"inherit": true, "workflow": null});
+    let request = tree.pending(&tree.update(&tree.child, both).await).await;
+    assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "PendingReview");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn protection_is_on_by_default_and_only_turning_it_off_needs_approval() {
     let tree = Tree::new(json!({}), reviewed(2)).await;
     let effective = async || tree.namespace(&tree.child).await["effective"].take();

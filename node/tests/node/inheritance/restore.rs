@@ -18,6 +18,7 @@ async fn a_restore_is_superseded_by_a_change_of_other_keys() {
     let tree = Tree::parent(json!({})).await;
     let restore = open_restore(&tree).await;
     tree.publish(&tree.parent, json!({"b": 2, "c": 3})).await;
+    assert_eq!(tree.read(&restore).await["review"]["outdatedKeys"], json!(["c", "b"]));
     let approved = tree.decide("pat", &restore, "approve").await;
     approved.assert_problem(ProblemType::Superseded);
     assert_eq!(tree.effective(&tree.parent, "a").await, 2);
@@ -42,7 +43,7 @@ async fn a_change_set_with_an_outdated_expected_revision_is_refused() {
     let body = merged(changes(json!({"c": 3})), json!({"expectedRevision": revision}));
     let request = tree.open(&tree.parent, body.clone()).await;
     tree.publish(&tree.parent, json!({"d": 4})).await;
-    tree.submit(&tree.parent, body).await.assert_status(409);
+    tree.submit(&tree.parent, body).await.assert_status(412);
     let approved = tree.decide("pat", &request, "approve").await;
     approved.assert_problem(ProblemType::Superseded);
 }

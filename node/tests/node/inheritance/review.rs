@@ -151,7 +151,9 @@ async fn turning_inherit_on_shows_its_effect_and_is_superseded_if_that_changes()
     tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
     let approved = tree.decide("bob", &request, "approve").await;
     approved.assert_problem(ProblemType::Superseded);
-    assert_eq!(each(&request["review"]["effective"], "namespace"), [&tree.child, &leaf]);
+    assert_eq!(each(&request["review"]["effective"], "namespace"), [&tree.child]);
+    let impact = request["review"]["impact"]["namespaces"].as_array();
+    assert!(impact.is_some_and(|all| all.contains(&json!(leaf))), "{request}");
     assert_eq!(summaries(&request)[0], format!("(none) → 80 (from {})", tree.parent));
 }
 

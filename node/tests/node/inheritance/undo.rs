@@ -87,6 +87,15 @@ async fn an_undo_never_restores_a_plain_value_of_a_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_undo_never_reveals_a_plain_inherited_value_of_a_secret() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.parent, json!({"pw": "plain"})).await;
+    tree.govern(&tree.child, encrypted("pw")).await;
+    let request = tree.publish_undoable(&tree.child, json!({"pw": "sealed"})).await;
+    tree.undo(&request).await.assert_status(422);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_undo_cannot_delete_a_key_that_became_immutable() {
     let tree = Tree::parent(json!({})).await;
     let request = tree.publish_undoable(&tree.parent, json!({"id": 1})).await;

@@ -1,0 +1,87 @@
+//! Random histories through the leader's validation and the real store, checked after every step by an independent oracle: each
+//! change of an effective value was approved under that namespace's rule, and no step adds a schema violation to any view.
+//!
+//! `CONFMAN_INHERITANCE_SEEDS=5000` runs that many seeds; `CONFMAN_INHERITANCE_SEEDS=17..18` runs a range.
+
+mod action;
+mod generator;
+mod model;
+mod oracle;
+mod replica;
+mod violations;
+
+use std::ops::Range;
+
+use self::generator::Generator;
+use self::oracle::Counts;
+
+const DEFAULT_SEEDS: u64 = 28;
+
+/// Cases that the histories must reach, or the test would prove little.
+const REQUIRED_CASES: &[&str] = &[
+    "request changes a protected reviewed view",
+    "change set changes a protected reviewed view",
+    "schedule changes a protected reviewed view",
+    "reviewed rollback changes a protected reviewed view",
+    "revert changes a protected reviewed view",
+    "restore changes a protected reviewed view",
+    "undo changes a protected reviewed view",
+    "setting final changes a protected reviewed view",
+    "clearing final changes a protected reviewed view",
+    "inherit on changes a protected reviewed view",
+    "inherit off changes a protected reviewed view",
+    "direct write changes a view",
+    "instant rollback changes a view",
+    "direct write changes an unprotected reviewed view",
+    "request changes an unprotected reviewed view",
+    "request overrides a descendant as final",
+    "setting final overrides a descendant as final",
+    "deletion reveals an inherited value",
+    "only a descendant's schema encrypts a value",
+    "exact undo restores a violation",
+    "undo passes a freeze",
+    "undo is tried in a recreated namespace",
+    "accepted after a concurrent step",
+    "Publish takes effect",
+    "PublishDue takes effect",
+    "DeleteNamespace takes effect",
+    "Approve leaves a request held",
+    "Approve leaves a request superseded",
+    "PublishDue leaves a request superseded",
+    "Approve is refused: ValidationFailed",
+    "Approve is refused: VerdictOutdated",
+    "Publish is refused: Frozen",
+    "SetFinal is refused: ValidationFailed",
+    "Undo is refused: NotSealed",
+    "Undo is refused: ValidationFailed",
+    "Write is refused: ApprovalRequired",
+    "Write is refused: Frozen",
+    "Write is refused: ValidationFailed",
+    "Write is refused: VerdictOutdated",
+];
+const MIN_OCCURRENCES: u32 = 2;
+
+fn seeds() -> Range<u64> {
+    let Ok(text) = std::env::var("CONFMAN_INHERITANCE_SEEDS") else {
+        return 0..DEFAULT_SEEDS;
+    };
+    let (start, end) = text.split_once("..").unwrap_or(("0", &text));
+    let parse = |number: &str| number.parse().expect("a count, or a range such as 17..18");
+    parse(start)..parse(end)
+}
+
+#[test]
+fn every_effective_value_is_approved_and_no_step_adds_a_violation() {
+    let (seeds, mut counts) = (seeds(), Counts::new());
+    for seed in seeds.clone() {
+        for (case, count) in Generator::run(seed) {
+            *counts.entry(case).or_default() += count;
+        }
+    }
+    eprintln!("{counts:#?}");
+    if seeds.count() as u64 >= DEFAULT_SEEDS {
+        let is_rare = |case: &&str| counts.get(*case).is_none_or(|count| *count < MIN_OCCURRENCES);
+        let rare: Vec<_> = REQUIRED_CASES.iter().copied().filter(is_rare).collect();
+        assert!(rare.is_empty(), "the histories hardly reach {rare:?}");
+    }
+}

@@ -1,0 +1,71 @@
+//! The steps of a history.
+
+use serde_json::Value;
+
+use super::model::{Key, Path, Seconds};
+
+pub(super) type Person = &'static str;
+
+pub(super) const ROOT_ADMINS: [Person; 4] = ["ada", "bob", "cy", "dan"];
+/// An admin of some namespaces below `/`.
+pub(super) const LOCAL_ADMIN: Person = "amy";
+pub(super) const PUBLISHERS: [Person; 4] = ["pat", "pam", "pia", "pete"];
+pub(super) const EDITOR: Person = "eve";
+/// An API key with the editor role.
+pub(super) const MACHINE: Person = "ci";
+
+pub(super) fn subject(person: Person) -> String {
+    let kind = if person == MACHINE { "key" } else { "user" };
+    format!("{kind}:{person}")
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Action {
+    /// A direct write; none deletes.
+    Write(Path, Key, Option<i64>),
+    /// None discards the draft.
+    Draft(Path, Key, Option<i64>),
+    RollBack(Path, Key, u64),
+    Submit(Submission),
+    Approve(String, Person),
+    Reject(String),
+    Publish(String),
+    /// The scheduler's proposal, which may come at any time.
+    PublishDue(String),
+    Undo(String),
+    SetFinal(Path, Key, bool),
+    /// Creates the namespace, or replaces its governance.
+    Govern(Path, Value),
+    DeleteNamespace(Path),
+}
+
+/// Who sends the actions that name nobody. Root admins have every role everywhere.
+pub(super) const DEFAULT_ACTOR: Person = ROOT_ADMINS[0];
+
+#[derive(Clone, Debug)]
+pub(super) struct Submission {
+    pub(super) by: Person,
+    pub(super) namespace: Path,
+    pub(super) edits: Vec<(Key, Edit)>,
+    pub(super) undo_window: Option<Seconds>,
+    pub(super) publish_at: Option<Seconds>,
+    pub(super) basis: Basis,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Edit {
+    Put(i64),
+    Delete,
+    FromDraft,
+    ToVersion(u64),
+}
+
+/// What a submission was computed from.
+#[derive(Clone, Debug)]
+pub(super) enum Basis {
+    None,
+    /// It reverts a request, which published these versions.
+    Revert(Vec<(Key, u64)>),
+    /// It restores these own values, and was computed at this content revision.
+    Restore(Vec<(Key, Option<i64>)>, u64),
+}

@@ -1,0 +1,178 @@
+//! The stored namespaces and keys, and what follows from them by the documented rules. It calls none of the product's rules.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use serde_json::Value;
+
+use super::action::{Person, ROOT_ADMINS, subject};
+
+pub(super) type Path = &'static str;
+pub(super) type Key = &'static str;
+/// A duration, or the time since the history began.
+pub(super) type Seconds = i64;
+
+/// Ancestors come before their descendants. A namespace that does not exist leaves a gap.
+pub(super) const PATHS: [Path; 7] = ["/", "/a", "/a/b", "/a/b/c", "/a/b/c/d", "/a/e", "/a/e/f"];
+pub(super) const KEYS: [Key; 3] = ["x", "y", "z"];
+
+pub(super) fn is_within(path: Path, ancestor: Path) -> bool {
+    let rest = path.strip_prefix(ancestor);
+    ancestor == "/" || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+#[derive(Debug)]
+pub(super) struct Namespace {
+    pub(super) governance: Value,
+    pub(super) schema: Option<Value>,
+    pub(super) created_at: Seconds,
+    /// Start and end.
+    pub(super) freeze: Option<(Seconds, Seconds)>,
+    pub(super) max_undo_window: Option<Seconds>,
+}
+
+/// The last version of a key.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Entry {
+    pub(super) version: u64,
+    pub(super) value: Option<i64>,
+    pub(super) is_encrypted: bool,
+    pub(super) is_final: bool,
+}
+
+/// A value in an effective view.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Served {
+    pub(super) value: i64,
+    pub(super) origin: Path,
+    pub(super) is_encrypted: bool,
+}
+
+pub(super) type View = BTreeMap<Key, Served>;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct State {
+    pub(super) namespaces: BTreeMap<Path, Rc<Namespace>>,
+    /// The namespaces with `inherit: false`.
+    pub(super) isolated: Vec<Path>,
+    pub(super) entries: BTreeMap<(Path, Key), Entry>,
+    pub(super) protects_by_default: bool,
+}
+
+/// The workflow that applies in a namespace.
+#[derive(Debug)]
+pub(super) struct Policy {
+    pub(super) requires_approval: bool,
+    pub(super) min_approvers: usize,
+    pub(super) has_instant_rollback: bool,
+    pub(super) is_protected: bool,
+    pub(super) max_undo_window: Seconds,
+}
+
+impl State {
+    pub(super) fn exists(&self, path: Path) -> bool {
+        self.namespaces.contains_key(path)
+    }
+
+    pub(super) fn entry(&self, path: Path, key: Key) -> Entry {
+        self.entries.get(&(path, key)).copied().unwrap_or_default()
+    }
+
+    /// The existing namespaces at and above `path`, from the root down.
+    fn ancestry(&self, path: Path) -> impl Iterator<Item = (Path, &Namespace)> {
+        let all = self.namespaces.iter().map(|(path, namespace)| (*path, &**namespace));
+        all.filter(move |(above, _)| is_within(path, above))
+    }
+
+    pub(super) fn parent(&self, path: Path) -> Path {
+        let above = self.ancestry(path).filter(|(above, _)| *above != path);
+        above.last().map_or("/", |(above, _)| above)
+    }
+
+    /// The part of the ancestry whose values, schemas and roles reach `path`.
+    fn sources(&self, path: Path) -> impl Iterator<Item = (Path, &Namespace)> {
+        let cut = self.isolated.iter().filter(|cut| is_within(path, cut)).max();
+        let top = cut.copied().unwrap_or("/");
+        self.ancestry(path).filter(move |(source, _)| is_within(source, top))
+    }
+
+    pub(super) fn inherits(&self, heir: Path, path: Path) -> bool {
+        self.exists(heir) && self.sources(heir).any(|(source, _)| source == path)
+    }
+
+    pub(super) fn served(&self, path: Path, key: Key) -> Option<Served> {
+        let mut served = None;
+        for (origin, _) in self.sources(path) {
+            let entry = self.entry(origin, key);
+            let Some(value) = entry.value else { continue };
+            served = Some(Served {
+                value,
+                origin,
+                is_encrypted: entry.is_encrypted,
+            });
+            if entry.is_final {
+                break;
+            }
+        }
+        served
+    }
+
+    pub(super) fn value(&self, path: Path, key: Key) -> Option<i64> {
+        self.served(path, key).map(|served| served.value)
+    }
+
+    /// What `path` would serve without its own value.
+    pub(super) fn inherited_value(&self, path: Path, key: Key) -> Option<i64> {
+        let inherits = path != "/" && !self.isolated.contains(&path);
+        inherits.then(|| self.value(self.parent(path), key)).flatten()
+    }
+
+    pub(super) fn view(&self, path: Path) -> View {
+        let served = KEYS.iter().filter_map(|key| Some((*key, self.served(path, key)?)));
+        served.collect()
+    }
+
+    pub(super) fn schemas(&self, path: Path) -> Vec<&Value> {
+        let bound = self.sources(path).filter_map(|(_, source)| source.schema.as_ref());
+        bound.collect()
+    }
+
+    /// True if a schema of `path`, or of a namespace that inherits from it, marks `key` encrypted.
+    pub(super) fn is_secret(&self, path: Path, key: Key) -> bool {
+        let heirs = self.namespaces.keys();
+        heirs
+            .filter(|heir| self.inherits(heir, path))
+            .flat_map(|heir| self.schemas(heir))
+            .any(|schema| schema["properties"][key]["x-confman-encrypted"] == true)
+    }
+
+    pub(super) fn is_frozen(&self, path: Path, now: Seconds) -> bool {
+        let mut freezes = self.ancestry(path).filter_map(|(_, namespace)| namespace.freeze);
+        freezes.any(|(from, until)| (from..until).contains(&now))
+    }
+
+    pub(super) fn is_admin(&self, person: Person, path: Path) -> bool {
+        let subject = Value::from(subject(person));
+        let assigned = self.sources(path);
+        let mut admins = assigned.filter_map(|(_, source)| source.governance["roles"]["admin"].as_array());
+        ROOT_ADMINS.contains(&person) || admins.any(|admins| admins.contains(&subject))
+    }
+
+    pub(super) fn policy(&self, path: Path) -> Policy {
+        let all = |field: &'static str| {
+            let ancestry = self.ancestry(path);
+            ancestry.map(move |(_, namespace)| &namespace.governance["workflow"][field])
+        };
+        let protection = all("protectInherited").filter_map(Value::as_bool).max();
+        let approvers = all("minApprovers").filter_map(Value::as_u64).max().unwrap_or(1);
+        let windows = self.ancestry(path).filter_map(|(_, above)| above.max_undo_window);
+        Policy {
+            requires_approval: all("requireApproval").any(|it| it == true),
+            min_approvers: usize::try_from(approvers).expect("a small number"),
+            has_instant_rollback: all("rollback").any(|it| it == "instant")
+                && all("rollback").all(|it| it != "reviewed"),
+            is_protected: protection.unwrap_or(self.protects_by_default),
+            max_undo_window: windows.min().unwrap_or(Seconds::MAX),
+        }
+    }
+}

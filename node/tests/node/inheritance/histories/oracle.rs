@@ -1,0 +1,469 @@
+//! Decides whether a step was allowed, from the states around it and its own record of who approved what. It never asks the
+//! product how many approvals a request has or needs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use confman_core::outcome::Outcome;
+use confman_core::publish_request::RequestState;
+use confman_core::state::Change;
+
+pub(super) use self::schemas::check_proposal;
+use self::schemas::{check_schemas, check_stored_secrets};
+use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, MACHINE, Person, Submission};
+use super::model::{KEYS, Key, PATHS, Path, Seconds, Served, State, is_within};
+
+/// How often each case occurred.
+pub(super) type Counts = BTreeMap<String, u32>;
+type Check = Result<(), String>;
+
+macro_rules! ensure {
+    ($condition:expr, $($message:tt)+) => {{
+        let holds: bool = $condition;
+        if !holds {
+            return Err(format!($($message)+));
+        }
+    }};
+}
+
+// After the macro, which it uses.
+mod schemas;
+
+pub(super) struct Request {
+    pub(super) namespace: Path,
+    pub(super) subject: Subject,
+    by: Person,
+    approvers: BTreeSet<Person>,
+    /// The state at submission and at each approval.
+    reviewed_in: Vec<Rc<State>>,
+    pub(super) published: Option<Publication>,
+    is_undone: bool,
+}
+
+pub(super) enum Subject {
+    Values(Submission, BTreeMap<Key, Option<i64>>),
+    Final(Key, bool),
+    Settings { inherits: bool },
+}
+
+pub(super) struct Publication {
+    at: Seconds,
+    pub(super) before: Rc<State>,
+    pub(super) after: Rc<State>,
+}
+
+/// An accepted command.
+pub(super) struct Step<'a> {
+    pub(super) action: &'a Action,
+    pub(super) outcome: &'a Outcome,
+    pub(super) rows: &'a [Change],
+    pub(super) now: Seconds,
+    pub(super) before: &'a Rc<State>,
+    pub(super) after: &'a Rc<State>,
+}
+
+/// A key of one effective view whose value or origin a step has changed.
+#[derive(Debug)]
+struct Difference {
+    view: Path,
+    key: Key,
+    before: Option<Served>,
+    after: Option<Served>,
+}
+
+impl Difference {
+    fn new_value(&self) -> Option<i64> {
+        self.after.map(|served| served.value)
+    }
+
+    fn changes_value(&self) -> bool {
+        self.before.map(|served| served.value) != self.new_value()
+    }
+
+    /// True if the new value is stored below `namespace`, where it was approved by that namespace's rule.
+    fn comes_from_below(&self, namespace: Path) -> bool {
+        let origin = self.after.map(|served| served.origin);
+        origin.is_some_and(|origin| origin != namespace && is_within(origin, namespace))
+    }
+
+    fn comes_from(&self, namespace: Path) -> bool {
+        self.after.is_some_and(|served| served.origin == namespace)
+    }
+}
+
+/// What entitles a step to change effective values.
+#[derive(Clone, Copy)]
+enum Authority<'a> {
+    None,
+    DirectWrite(Path),
+    InstantRollback(Path),
+    Request(&'a Request),
+    Undo(&'a Request),
+}
+
+#[derive(Default)]
+pub(super) struct Oracle {
+    pub(super) requests: BTreeMap<String, Request>,
+    pub(super) counts: Counts,
+    versions: BTreeMap<(Path, Key, u64), Option<i64>>,
+    drafts: BTreeMap<(Path, Key), i64>,
+}
+
+impl Oracle {
+    pub(super) fn count(&mut self, case: impl Into<String>) {
+        *self.counts.entry(case.into()).or_default() += 1;
+    }
+
+    pub(super) fn check(&mut self, step: &Step<'_>) -> Check {
+        self.record_review(step);
+        let authority = match step.action {
+            Action::Write(path, ..) => Authority::DirectWrite(path),
+            Action::RollBack(path, ..) => Authority::InstantRollback(path),
+            Action::Approve(id, _) | Action::Publish(id) | Action::PublishDue(id) => {
+                Authority::Request(&self.requests[id])
+            }
+            Action::Undo(id) => Authority::Undo(&self.requests[id]),
+            Action::Draft(..)
+            | Action::Submit(_)
+            | Action::Reject(_)
+            | Action::SetFinal(..)
+            | Action::Govern(..)
+            | Action::DeleteNamespace(_) => Authority::None,
+        };
+        let mut cases = BTreeSet::new();
+        for difference in differences(step) {
+            check_difference(step, authority, &difference, &mut cases)
+                .map_err(|error| format!("{error}: {difference:?}"))?;
+        }
+        check_schemas(step, authority, &mut cases)?;
+        check_stored_secrets(step, &mut cases)?;
+        if let Authority::Request(request) = authority {
+            check_basis(step, request)?;
+        }
+        for case in cases {
+            self.count(case);
+        }
+        self.record_result(step);
+        Ok(())
+    }
+
+    fn record_review(&mut self, step: &Step<'_>) {
+        if let Action::Approve(id, person) = step.action {
+            let request = self.requests.get_mut(id).expect("a known request");
+            if *person != request.by && request.approvers.insert(person) {
+                request.reviewed_in.push(Rc::clone(step.before));
+            }
+        }
+    }
+
+    fn record_result(&mut self, step: &Step<'_>) {
+        if !Rc::ptr_eq(step.before, step.after) {
+            for ((path, key), entry) in &step.after.entries {
+                self.versions.insert((path, key, entry.version), entry.value);
+            }
+        }
+        if let Action::Draft(path, key, Some(value)) = step.action {
+            self.drafts.insert((path, key), *value);
+        }
+        let Some(id) = request_id(step.outcome) else { return };
+        if let Some(request) = self.requests.get_mut(&id) {
+            request.is_undone |= matches!(step.action, Action::Undo(_));
+            if request.published.is_none() && has_state(step.outcome, RequestState::Published) {
+                request.published = Some(Publication {
+                    at: step.now,
+                    before: Rc::clone(step.before),
+                    after: Rc::clone(step.after),
+                });
+            }
+        } else if let Some((namespace, by, subject)) = self.subject(step.action) {
+            let request = Request {
+                namespace,
+                subject,
+                by,
+                approvers: BTreeSet::new(),
+                reviewed_in: vec![Rc::clone(step.after)],
+                published: None,
+                is_undone: false,
+            };
+            self.requests.insert(id, request);
+        }
+    }
+
+    fn subject(&self, action: &Action) -> Option<(Path, Person, Subject)> {
+        match action {
+            Action::Submit(submission) => {
+                let namespace = submission.namespace;
+                let values = submission.edits.iter().map(|(key, edit)| match edit {
+                    Edit::Put(value) => (*key, Some(*value)),
+                    Edit::Delete => (*key, None),
+                    Edit::FromDraft => (*key, Some(self.drafts[&(namespace, *key)])),
+                    Edit::ToVersion(version) => (*key, self.versions[&(namespace, *key, *version)]),
+                });
+                Some((
+                    namespace,
+                    submission.by,
+                    Subject::Values(submission.clone(), values.collect()),
+                ))
+            }
+            Action::RollBack(namespace, key, version) => self.subject(&Action::Submit(Submission {
+                by: DEFAULT_ACTOR,
+                namespace,
+                edits: vec![(key, Edit::ToVersion(*version))],
+                undo_window: None,
+                publish_at: None,
+                basis: Basis::None,
+            })),
+            Action::SetFinal(path, key, is_final) => Some((path, DEFAULT_ACTOR, Subject::Final(key, *is_final))),
+            Action::Govern(path, governance) => {
+                let inherits = governance["inherit"] != false;
+                Some((path, DEFAULT_ACTOR, Subject::Settings { inherits }))
+            }
+            Action::Write(..)
+            | Action::Draft(..)
+            | Action::Approve(..)
+            | Action::Reject(_)
+            | Action::Publish(_)
+            | Action::PublishDue(_)
+            | Action::Undo(_)
+            | Action::DeleteNamespace(_) => None,
+        }
+    }
+}
+
+pub(super) fn request_id(outcome: &Outcome) -> Option<String> {
+    if let Outcome::Request(request) = outcome {
+        Some(request.id.to_string())
+    } else if let Outcome::GovernancePending { request_id, .. } = outcome {
+        Some(request_id.to_string())
+    } else {
+        None
+    }
+}
+
+pub(super) fn has_state(outcome: &Outcome, state: RequestState) -> bool {
+    matches!(outcome, Outcome::Request(request) if request.state == state)
+}
+
+/// The namespaces that exist on both sides of the step. A new one starts with whatever it inherits.
+fn views<'a>(step: &'a Step<'_>) -> impl Iterator<Item = Path> + 'a {
+    let has_changed = !Rc::ptr_eq(step.before, step.after);
+    let exists = move |path: &Path| has_changed && step.before.exists(path) && step.after.exists(path);
+    PATHS.into_iter().filter(exists)
+}
+
+fn differences(step: &Step<'_>) -> Vec<Difference> {
+    let all = views(step).flat_map(|view| {
+        KEYS.map(|key| Difference {
+            view,
+            key,
+            before: step.before.served(view, key),
+            after: step.after.served(view, key),
+        })
+    });
+    all.filter(|it| it.before != it.after).collect()
+}
+
+fn check_difference(step: &Step<'_>, authority: Authority<'_>, it: &Difference, cases: &mut BTreeSet<String>) -> Check {
+    let (kind, namespace) = match authority {
+        Authority::None => return Err("a view changed without a write or an approval".to_owned()),
+        Authority::DirectWrite(path) => ("direct write", path),
+        Authority::InstantRollback(path) => ("instant rollback", path),
+        Authority::Request(request) => (request_kind(request), request.namespace),
+        Authority::Undo(request) => ("undo", request.namespace),
+    };
+    let overrides_own_value = it.view != namespace
+        && it.comes_from(namespace)
+        && it.before.is_some_and(|served| served.origin == it.view)
+        && step.after.entry(it.view, it.key).value.is_some();
+    if overrides_own_value {
+        let is_approved = matches!(authority, Authority::Request(request) if has_admins(step.before, request));
+        ensure!(is_approved, "a final value overrides another without the admins");
+        cases.insert(format!("{kind} overrides a descendant as final"));
+    }
+    if !it.changes_value() {
+        return Ok(());
+    }
+    let policy = step.before.policy(it.view);
+    let is_governance =
+        matches!(authority, Authority::Request(request) if !matches!(request.subject, Subject::Values(..)));
+    let is_own = it.view == namespace && !is_governance;
+    let is_bound = is_own || policy.is_protected;
+    let is_frozen = step.before.is_frozen(it.view, step.now);
+    cases.insert(format!("{kind} changes a view"));
+    if !is_own && policy.requires_approval {
+        let protection = if is_bound { "a protected" } else { "an unprotected" };
+        cases.insert(format!("{kind} changes {protection} reviewed view"));
+    }
+    if is_bound && is_frozen {
+        ensure!(matches!(authority, Authority::Undo(_)), "the view is frozen");
+        cases.insert("undo passes a freeze".to_owned());
+    }
+    let needs_review = is_bound && policy.requires_approval;
+    match authority {
+        Authority::None => {}
+        Authority::DirectWrite(_) => ensure!(!needs_review, "the view requires approval"),
+        Authority::InstantRollback(_) => {
+            ensure!(
+                !needs_review || policy.has_instant_rollback,
+                "the view reviews rollbacks"
+            );
+            let reveals = it.after.is_some() && !it.comes_from(namespace) && !it.comes_from_below(namespace);
+            ensure!(
+                !(reveals && needs_review && policy.is_protected),
+                "nobody reviewed the revealed value"
+            );
+        }
+        Authority::Request(request) => {
+            ensure!(request.published.is_none(), "the request was published before");
+            let needed = if is_own || needs_review {
+                policy.min_approvers
+            } else {
+                1
+            };
+            check_approvals(step.before, request, needed)?;
+            check_reviewed_result(step, request, it, cases)?;
+        }
+        Authority::Undo(request) => {
+            if needs_review && !is_own {
+                check_approvals(step.before, request, policy.min_approvers)?;
+            }
+            let longest = if is_bound { policy.max_undo_window } else { Seconds::MAX };
+            check_undo(step, request, it, longest)?;
+        }
+    }
+    Ok(())
+}
+
+fn request_kind(request: &Request) -> &'static str {
+    match &request.subject {
+        Subject::Values(submission, values) => match submission.basis {
+            Basis::Revert(_) => "revert",
+            Basis::Restore(..) => "restore",
+            Basis::None if submission.publish_at.is_some() => "schedule",
+            Basis::None if values.len() > 1 => "change set",
+            Basis::None if matches!(submission.edits[0].1, Edit::ToVersion(_)) => "reviewed rollback",
+            Basis::None => "request",
+        },
+        Subject::Final(_, true) => "setting final",
+        Subject::Final(_, false) => "clearing final",
+        Subject::Settings { inherits: true } => "inherit on",
+        Subject::Settings { inherits: false } => "inherit off",
+    }
+}
+
+fn has_admins(state: &State, request: &Request) -> bool {
+    let sides = [request.namespace, state.parent(request.namespace)];
+    (sides.iter()).all(|side| request.approvers.iter().any(|person| state.is_admin(person, side)))
+}
+
+fn check_approvals(state: &State, request: &Request, min_approvers: usize) -> Check {
+    let needed = min_approvers + usize::from(request.by == MACHINE);
+    let approvers = &request.approvers;
+    if !matches!(request.subject, Subject::Values(..)) {
+        ensure!(has_admins(state, request), "the admins have not approved");
+    }
+    ensure!(
+        approvers.len() >= needed,
+        "approved by {approvers:?}, but {needed} are needed"
+    );
+    Ok(())
+}
+
+/// The new value is the one that the request showed from its submission to its last approval.
+fn check_reviewed_result(step: &Step<'_>, request: &Request, it: &Difference, cases: &mut BTreeSet<String>) -> Check {
+    let namespace = request.namespace;
+    let origin = it.after.filter(|_| it.comes_from_below(namespace));
+    let source = origin.map_or(namespace, |served| served.origin);
+    for then in &request.reviewed_in {
+        // A descendant may have started to inherit since, by a change that was approved by itself.
+        if it.comes_from_below(namespace) && !then.inherits(source, namespace) {
+            continue;
+        }
+        let mut expected = State::clone(then);
+        let shown = match &request.subject {
+            Subject::Values(submission, values) => {
+                ensure!(submission.publish_at <= Some(step.now), "it is not due");
+                match values.get(it.key) {
+                    None => return Err("the request does not name the key".to_owned()),
+                    Some(Some(value)) => Some(*value),
+                    Some(None) if it.comes_from_below(namespace) => {
+                        expected.entries.remove(&(namespace, it.key));
+                        expected.value(source, it.key)
+                    }
+                    Some(None) => {
+                        cases.extend(it.after.map(|_| "deletion reveals an inherited value".to_owned()));
+                        then.inherited_value(namespace, it.key)
+                    }
+                }
+            }
+            Subject::Final(key, is_final) => {
+                expected.entries.entry((namespace, key)).or_default().is_final = *is_final;
+                expected.value(source, it.key)
+            }
+            Subject::Settings { inherits: true } => {
+                expected.isolated.retain(|path| *path != namespace);
+                expected.value(source, it.key)
+            }
+            Subject::Settings { inherits: false } => continue,
+        };
+        ensure!(shown == it.new_value(), "reviewers saw {shown:?}");
+    }
+    Ok(())
+}
+
+fn check_undo(step: &Step<'_>, request: &Request, it: &Difference, longest_window: Seconds) -> Check {
+    let (Subject::Values(submission, values), Some(published)) = (&request.subject, &request.published) else {
+        return Err("the request has published no value".to_owned());
+    };
+    let (namespace, then) = (request.namespace, &published.before);
+    ensure!(!request.is_undone, "it was undone before");
+    ensure!(values.contains_key(it.key), "the request does not name the key");
+    let window = submission.undo_window.unwrap_or(0).min(longest_window);
+    ensure!(step.now < published.at + window, "the undo window of {window}s is over");
+    let created_at = |state: &State| state.namespaces[namespace].created_at;
+    ensure!(
+        created_at(then) == created_at(step.before),
+        "the namespace was deleted since"
+    );
+    let version = |state: &State| state.entry(namespace, it.key).version;
+    ensure!(
+        version(&published.after) == version(step.before),
+        "the key has changed since"
+    );
+    if it.comes_from_below(namespace) {
+        return Ok(());
+    }
+    let own = then.entry(namespace, it.key).value;
+    let replaced = own.or_else(|| then.inherited_value(namespace, it.key));
+    ensure!(replaced == it.new_value(), "the request replaced {replaced:?}");
+    Ok(())
+}
+
+/// A revert or a restore is published only on top of the state that it was computed from.
+fn check_basis(step: &Step<'_>, request: &Request) -> Check {
+    let Subject::Values(submission, _) = &request.subject else {
+        return Ok(());
+    };
+    if request.published.is_some() || !has_state(step.outcome, RequestState::Published) {
+        return Ok(());
+    }
+    match &submission.basis {
+        Basis::None => {}
+        Basis::Revert(versions) => {
+            for (key, version) in versions {
+                let last = step.before.entry(request.namespace, key).version;
+                ensure!(
+                    last == *version,
+                    "a revert of version {version} of {key} replaced {last}"
+                );
+            }
+        }
+        Basis::Restore(values, _) => {
+            for (key, value) in values {
+                let own = step.after.entry(request.namespace, key).value;
+                ensure!(own == *value, "a restore of {key} to {value:?} left {own:?}");
+            }
+        }
+    }
+    Ok(())
+}
