@@ -43,6 +43,13 @@ pub(super) fn times(descendants: usize, is_cross_key: bool) -> Times {
         1 + WRITES as u64,
         "every write is accepted"
     );
+    replica.apply(vec![put(&parent, &key(0), &"x".repeat(100 + 1))]);
+    let versions = replica.version(&parent, &key(0));
+    assert_eq!(
+        versions,
+        1 + WRITES as u64,
+        "the strictest schema refuses a longer value"
+    );
     Times { validation, apply }
 }
 
@@ -50,9 +57,9 @@ fn schema(number: usize, is_cross_key: bool) -> String {
     let mut schema = json!({
         "properties": {"key-0": {"type": "string", "maxLength": 100 + number}},
         "additionalProperties": {"type": "string"},
-        "required": ["key-0"],
     });
     if is_cross_key {
+        schema["required"] = json!(["key-0", format!("key-{}", INHERITED_KEYS - 1)]);
         schema["if"] = json!({"properties": {"key-1": {"const": "own"}}});
         schema["then"] = json!({"required": ["key-2"]});
     }
