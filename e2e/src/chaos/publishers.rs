@@ -48,8 +48,9 @@ impl Publishers {
     /// If there can be no such namespace.
     pub async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
         let people = PEOPLE.map(|name| format!("user:{}/{name}", People::REALM));
+        // Other clients write directly in `/`, which is refused if a reviewed namespace inherits the keys.
         let governance = json!({
-            "inherit": true,
+            "inherit": false,
             "roles": { "publisher": people },
             "workflow": { "requireApproval": true, "minApprovers": APPROVALS },
         });
