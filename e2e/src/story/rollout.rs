@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use serde_json::Value;
 
+use super::govern::await_new_namespace;
 use super::{APPROVER, NAMESPACE, REQUESTER, Stage};
 use crate::harness::console::{Look, seconds};
 use crate::harness::images;
@@ -57,7 +58,7 @@ pub(super) fn start(stage: &Stage<'_>) -> anyhow::Result<String> {
 pub(super) fn deploy(stage: &Stage<'_>) -> anyhow::Result<()> {
     let manifest = stage.manifest(SERVICE)?;
     stage.kubectl.briefly(stage.console, &["apply", "-f", &manifest])?;
-    stage.await_condition("confignamespace", CHECKOUT, "Ready")?;
+    await_new_namespace(stage, CHECKOUT)?;
     for name in [CANARY, CHECKOUT] {
         stage.await_condition("deployment", name, "Available")?;
     }
