@@ -45,8 +45,11 @@ pub trait StateView {
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Self::Error>;
     /// The live version of a key, without its value; none if it is deleted or was never there.
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, Self::Error>;
-    /// The first `limit` live keys of a namespace, in order.
-    fn list_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, Self::Error>;
+    /// The first `limit` live keys of a namespace, in order. Applying commands at cluster version 3 or later needs it; the
+    /// default lists none, so that implementations for earlier versions still compile.
+    fn list_keys(&self, _namespace: &NamespacePath, _limit: usize) -> Result<Vec<ConfigKey>, Self::Error> {
+        Ok(Vec::new())
+    }
     /// One version of a key.
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, Self::Error>;
     /// One publish request.
