@@ -199,7 +199,7 @@ async fn a_removed_member_never_joins_again_though_its_volume_forgot_that_it_was
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_joins_although_its_first_join_was_replicated_to_it_and_never_committed() {
+async fn a_node_joins_although_its_first_join_was_replicated_to_it_without_a_quorum() {
     let mut cluster = running(Settings::nodes(3).with_spares(1)).await;
     let leader = cluster.leader().await;
     cluster.start_node(3);
