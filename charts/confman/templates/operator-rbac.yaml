@@ -135,7 +135,7 @@ rules:
     resources: [configmaps]
     verbs: [get, list, watch, create, update, delete]
 ---
-# What a team binds to the operator where rollouts restart its workloads. The policy confman-rollout limits the writes.
+# What a team binds to the operator where rollouts restart or watch its workloads. The policy confman-rollout limits the writes.
 #   kubectl -n NAMESPACE create rolebinding confman-rollout --clusterrole=confman-rollout \
 #     --serviceaccount={{ .Release.Namespace }}:confman-operator
 apiVersion: rbac.authorization.k8s.io/v1
@@ -152,6 +152,10 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, delete]
+  # Events name the cause when pods do not start or are restarted, such as a quota or a liveness probe.
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
 ---
 # What a team binds to the operator where its webhooks have their Secrets. Only those labelled confman.io/use=webhook are used; a
 # team that wants it narrower binds a Role of its own with resourceNames:

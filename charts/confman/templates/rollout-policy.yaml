@@ -37,24 +37,26 @@ spec:
       expression: "dyn(object)"
     - name: was
       expression: "dyn(oldObject)"
-    # Pairs of maps that must be equal, each with the keys that may differ.
+    # Pairs of maps that must be equal, each with the keys and the key prefixes that may differ. Mutating webhooks run before this
+    # policy, so the annotations that GKE Autopilot writes on every update look like the operator's.
     - name: parts
       expression: >-
-        [[variables.now.spec, variables.was.spec, dyn(['template'])],
-        [variables.now.spec.template, variables.was.spec.template, dyn(['metadata'])],
-        [variables.now.spec.template.metadata, variables.was.spec.template.metadata, dyn(['annotations'])],
+        [[variables.now.spec, variables.was.spec, dyn(['template']), dyn([])],
+        [variables.now.spec.template, variables.was.spec.template, dyn(['metadata']), dyn([])],
+        [variables.now.spec.template.metadata, variables.was.spec.template.metadata, dyn(['annotations']), dyn([])],
         [dyn(variables.now.spec.template.metadata.?annotations.orValue({})), dyn(variables.was.spec.template.metadata.?annotations.orValue({})),
-        dyn(['confman.io/config-revision'])],
-        [variables.now.metadata, variables.was.metadata, dyn(['annotations', 'generation', 'managedFields', 'resourceVersion'])],
+        dyn(['confman.io/config-revision']), dyn(['autopilot.gke.io/'])],
+        [variables.now.metadata, variables.was.metadata, dyn(['annotations', 'generation', 'managedFields', 'resourceVersion']), dyn([])],
         [dyn(variables.now.metadata.?annotations.orValue({})), dyn(variables.was.metadata.?annotations.orValue({})),
-        dyn(['deprecated.daemonset.template.generation'])]]
+        dyn(['deprecated.daemonset.template.generation']), dyn(['autopilot.gke.io/'])]]
   validations:
     - expression: "!variables.isLimitedPatch || 'confman.io/rollout' in variables.was.metadata.?annotations.orValue({})"
       reason: Forbidden
       message: "the operator restarts only workloads with the annotation confman.io/rollout"
     - expression: >-
         !variables.isLimitedPatch || variables.parts.all(p,
-        p[0].all(k, k in p[2] || (k in p[1] && p[0][k] == p[1][k])) && p[1].all(k, k in p[2] || k in p[0]))
+        p[0].all(k, k in p[2] || (k in p[1] && p[0][k] == p[1][k]) || p[3].exists(prefix, k.startsWith(prefix)))
+        && p[1].all(k, k in p[2] || k in p[0] || p[3].exists(prefix, k.startsWith(prefix))))
       reason: Forbidden
       message: "the operator changes nothing but the pod template's annotation confman.io/config-revision"
     - expression: >-
