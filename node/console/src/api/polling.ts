@@ -12,8 +12,8 @@ export function requestInterval(request: PublishRequest | undefined, now: number
   if (state !== "Published") return review?.waiting ? LATER_MS : false;
   const reason = delivery?.reason ?? "";
   const isRecent = now - Date.parse(undone?.at ?? steps.at(-1)?.at ?? "") < FIRST_REPORT_MS;
-  if (["Queued", "RollingOut", "Soaking"].includes(reason) || (object && isRecent)) return SOON_MS;
-  if (reason === "RolloutFailed" || reason === "RolloutBlocked") return LATER_MS;
+  if (["Queued", "RollingOut", "Soaking", "Baking"].includes(reason) || (object && isRecent)) return SOON_MS;
+  if (["RolloutFailed", "RolloutBlocked", "CrashLooping"].includes(reason)) return LATER_MS;
   const left = undoUntil && !undone ? Date.parse(undoUntil) - now : -Infinity;
   // A little longer than the window, since the node's clock decides.
   return left > -LATER_MS && Math.max(left, SOON_MS);

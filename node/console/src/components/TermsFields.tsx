@@ -31,7 +31,7 @@ export function TermsFields({ namespace, value, onChange }: Props): ReactNode {
           onChange={(event) => onChange({ ...value, undoWindow: event.target.value })}
         />
         <Checkbox
-          label="Undo automatically if the rollout fails"
+          label="Undo automatically if a rollout or watch fails"
           disabled={!hasWindow && !value.autoUndo}
           checked={value.autoUndo}
           onChange={(event) => onChange({ ...value, autoUndo: event.target.checked })}

@@ -43,7 +43,7 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
   expect(await node.values("/terms")).toEqual({ limit: 6 });
 
   // Only the plugin adds `delivery`. No event tells its progress, so the page must ask again.
-  const reasons = ["RollingOut", "Delivered"];
+  const reasons = ["RollingOut", "Baking", "Delivered"];
   await page.route(new RegExp(`/publish-requests/${id}(\\?|$)`), async (route) => {
     const workloads = [{ stage: "canary", kind: "Deployment", name: "web", state: reasons[0], updated: 1, desired: 2 }];
     const request = (await (await route.fetch()).json()) as object;
@@ -51,6 +51,8 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
   });
   await page.reload();
   await expect(region(page, "Delivery")).toContainText("Rolling out");
+  reasons.shift();
+  await expect(region(page, "Delivery")).toContainText("Baking");
   reasons.shift();
   await expect(region(page, "Delivery")).toContainText("Delivered");
   await page.unrouteAll({ behavior: "wait" });

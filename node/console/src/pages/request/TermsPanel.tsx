@@ -37,7 +37,7 @@ export function TermsPanel({
         )}
         {autoUndo && (
           <Term icon={PulseIcon} title="Automatic undo">
-            The operator undoes it if its rollout fails within that window.
+            The operator undoes it if a rollout or watch of this namespace fails within that window.
           </Term>
         )}
       </ul>
