@@ -37,6 +37,21 @@ groups:
         annotations:
           summary: Some {{ $labels.kind }} objects are stalled and need manual action. See their Stalled condition.
           description: See docs/operations/monitoring.md#confmanobjectsstalled for the runbook.
+      # An automatic undo clears a failure well within this time.
+      - alert: ConfmanRolloutFailed
+        expr: sum(confman_operator_rollouts{state="Failed"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A rollout or watch failed in {{ $value }} ConfigNamespace(s), and the change is still published. See their Delivered condition.
+          description: See docs/operations/monitoring.md#confmanrolloutfailed for the runbook.
+      - alert: ConfmanRolloutBlocked
+        expr: sum(confman_operator_rollouts{state="Blocked"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A rollout or watch is blocked in {{ $value }} ConfigNamespace(s). Their Delivered condition names the cause.
+          description: See docs/operations/monitoring.md#confmanrolloutblocked for the runbook.
       - alert: ConfmanAdmissionCertificateEnds
         expr: min(confman_admission_certificate_end_timestamp_seconds) - time() < 30 * 86400
         for: 1h
