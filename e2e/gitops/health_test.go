@@ -37,6 +37,20 @@ var verdicts = map[string]struct{ argo, flux string }{
 	"applied before": {"Healthy", "Current"},
 	"drifted":        {"Degraded", "Failed"},
 	"govern":         {"Suspended", "Current"},
+
+	// The reasons of the Delivered condition.
+	"Queued":          {"Progressing", "InProgress"},
+	"RollingOut":      {"Progressing", "InProgress"},
+	"Soaking":         {"Progressing", "InProgress"},
+	"Baking":          {"Progressing", "InProgress"},
+	"RolloutFailed":   {"Degraded", "Failed"},
+	"RolloutBlocked":  {"Degraded", "Failed"},
+	"Replaced":        {"Healthy", "Current"},
+	"NotProjected":    {"Healthy", "Current"},
+	"CrashLooping":    {"Healthy", "Current"},
+	"Delivered":       {"Healthy", "Current"},
+	"Untested":        {"Healthy", "Current"},
+	"PartlyProjected": {"Healthy", "Current"},
 }
 
 func TestRequestsAreJudgedByTheirState(t *testing.T) {
@@ -71,6 +85,70 @@ func TestANamespaceThatWaitsForPeopleIsNotInProgress(t *testing.T) {
 func TestWhatWasSaidOfAnOlderSpecIsNotBelieved(t *testing.T) {
 	ready := []any{map[string]any{"type": "Ready", "status": "True", "reason": "Serving", "message": "all serve"}}
 	judge(t, "ConfmanCluster", "nothing yet", map[string]any{"observedGeneration": int64(0), "conditions": ready})
+}
+
+func TestHealthFollowsTheDeliveredReason(t *testing.T) {
+	for reason, conditions := range recordedRollouts(t) {
+		expectRolloutHealth(t, reason, conditions...)
+	}
+}
+
+// Older operators leave Ready true and set no Stalled when a rollout fails.
+func TestRolloutHealthDoesNotDependOnStalled(t *testing.T) {
+	for reason, conditions := range recordedRollouts(t) {
+		expectRolloutHealth(t, reason, trueCondition("Ready"), findCondition(t, conditions, "Delivered"))
+	}
+}
+
+func TestStalledTakesPrecedenceOverDelivered(t *testing.T) {
+	for _, conditions := range recordedRollouts(t) {
+		expectRolloutHealth(t, "stalled", trueCondition("Stalled"), findCondition(t, conditions, "Delivered"))
+	}
+}
+
+func TestPendingGovernanceDoesNotHideARollout(t *testing.T) {
+	rollouts := recordedRollouts(t)
+	for _, reason := range []string{"Baking", "RolloutFailed"} {
+		conditions := []any{trueCondition("GovernancePending"), findCondition(t, rollouts[reason], "Delivered")}
+		judge(t, "ConfigNamespace", reason, map[string]any{"observedGeneration": int64(1), "conditions": conditions})
+	}
+}
+
+// recordedRollouts returns the operator's conditions for each reason of Delivered.
+func recordedRollouts(t *testing.T) map[string][]any {
+	t.Helper()
+	var rollouts map[string][]any
+	read(t, recorded+"rollouts.snap", &rollouts)
+	if len(rollouts) < 12 {
+		t.Fatalf("only %d reasons are recorded", len(rollouts))
+	}
+	return rollouts
+}
+
+// expectRolloutHealth checks the verdicts for `state` on every kind that reports rollouts.
+func expectRolloutHealth(t *testing.T, state string, conditions ...any) {
+	t.Helper()
+	judge(t, "ConfigNamespace", state, map[string]any{"observedGeneration": int64(1), "conditions": conditions})
+	// Published requests also have Approved, which alone would make them current for Flux.
+	approved := append([]any{trueCondition("Approved")}, conditions...)
+	for _, kind := range []string{"ConfigSet", "PublishRequest"} {
+		judge(t, kind, state, map[string]any{"observedGeneration": int64(1), "conditions": approved})
+	}
+}
+
+func trueCondition(conditionType string) any {
+	return map[string]any{"type": conditionType, "status": "True", "reason": "Test", "message": "set by the test"}
+}
+
+func findCondition(t *testing.T, conditions []any, conditionType string) any {
+	t.Helper()
+	for _, condition := range conditions {
+		if condition.(map[string]any)["type"] == conditionType {
+			return condition
+		}
+	}
+	t.Fatalf("no %s condition in %v", conditionType, conditions)
+	return nil
 }
 
 // judge holds both tools to their verdict on an object of this kind with this status.

@@ -22,6 +22,14 @@ data:
     if is("Stalled", "True") then
       return {status = "Degraded", message = found.Stalled.reason .. ": " .. found.Stalled.message}
     end
+    -- Ready only says that the values are published. Delivered says whether the workloads run them.
+    local rollout = {
+      Queued = "Progressing", RollingOut = "Progressing", Soaking = "Progressing", Baking = "Progressing",
+      RolloutFailed = "Degraded", RolloutBlocked = "Degraded",
+    }
+    if is("Delivered", "False") and rollout[found.Delivered.reason] ~= nil then
+      return {status = rollout[found.Delivered.reason], message = found.Delivered.reason .. ": " .. found.Delivered.message}
+    end
     if is("Ready", "True") then
       return {status = "Healthy", message = found.Ready.message}
     end

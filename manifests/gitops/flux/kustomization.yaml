@@ -18,7 +18,9 @@ metadata:
 spec:
   interval: 10m
   retryInterval: 1m
-  timeout: 5m
+  # Health checks wait for rollouts: by default a soak of 2m per stage and a bake of 10m, plus the restarts. Run kustomize-controller
+  # with --feature-gates=CancelHealthCheckOnNewRevision=true, or a new commit waits for them too.
+  timeout: 30m
   sourceRef:
     kind: GitRepository
     name: config
@@ -33,16 +35,24 @@ spec:
   healthCheckExprs:
     - apiVersion: confman.io/v1alpha1
       kind: PublishRequest
-      failed: &failed status.?conditions.orValue([]).exists(c, c.type == 'Stalled' && c.status == 'True')
+      # Flux evaluates inProgress first, so it must not hide a stalled object.
+      inProgress: &rollingOut >-
+        status.?conditions.orValue([]).exists(c, c.type == 'Delivered' && c.reason in ['Queued', 'RollingOut', 'Soaking', 'Baking'])
+        && !status.conditions.exists(c, c.type == 'Stalled' && c.status == 'True')
+      failed: &failed >-
+        status.?conditions.orValue([]).exists(c, c.type == 'Stalled' && c.status == 'True'
+        || c.type == 'Delivered' && c.reason in ['RolloutFailed', 'RolloutBlocked'])
       current: &submitted >-
         status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True'
         || c.type == 'Approved')
     - apiVersion: confman.io/v1alpha1
       kind: ConfigSet
+      inProgress: *rollingOut
       failed: *failed
       current: *submitted
     - apiVersion: confman.io/v1alpha1
       kind: ConfigNamespace
+      inProgress: *rollingOut
       failed: *failed
       current: >-
         status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status == 'True'
