@@ -62,6 +62,33 @@ func TestArgoCDFindsNothingOutOfSync(t *testing.T) {
 	}
 }
 
+func TestArgoCDFollowsARollout(t *testing.T) {
+	kubernetes := live.Connect(t)
+	kubernetes.AllowRollouts(t, argoNamespace, argoAccount)
+	for team, serverSide := range map[string]bool{"kiosk": true, "outlet": false} {
+		t.Run(fmt.Sprintf("server-side apply %t", serverSide), func(t *testing.T) {
+			kubernetes.Delegate(t, team, argoNamespace, argoAccount)
+			application := newApplication(t, kubernetes, team, serverSide)
+			var manifests []string
+			kubernetes.PlayRollout(t, team, live.RolloutTool{
+				Apply: func(committed ...string) {
+					manifests = committed
+					application.sync(t, application.objects(t, manifests...))
+				},
+				Expect: func(reason string) {
+					set := application.get(t, "ConfigSet", team+"-shop")
+					request, _, _ := unstructured.NestedString(set.Object, "status", "request")
+					judgeObject(t, set, reason)
+					judgeObject(t, application.get(t, "PublishRequest", request), reason)
+					judgeObject(t, application.get(t, "ConfigNamespace", team+"-shop"), reason)
+					application.expectSynced(t, application.objects(t, manifests...))
+					application.sync(t, application.objects(t, manifests...))
+				},
+			})
+		})
+	}
+}
+
 // application is what Argo CD's controller keeps for one of its Applications.
 type application struct {
 	kubernetes live.Kubernetes

@@ -145,7 +145,7 @@ func startFlux(t *testing.T, kubernetes Kubernetes) *flux {
 	address := storage.Listener.Addr().String()
 	storage.Close()
 	run(t, kubernetes, "source-controller", "--storage-path="+t.TempDir(), "--storage-addr="+address, "--storage-adv-addr="+address)
-	run(t, kubernetes, "kustomize-controller")
+	run(t, kubernetes, "kustomize-controller", "--feature-gates=CancelHealthCheckOnNewRevision=true")
 
 	// The example of the documentation, fitted as it says.
 	example, err := os.ReadFile("../../../manifests/gitops/flux/kustomization.yaml")
@@ -154,6 +154,11 @@ func startFlux(t *testing.T, kubernetes Kubernetes) *flux {
 	kubernetes.Apply(t, strings.NewReplacer(
 		"https://git.example/platform/config.git", serve(t, served)+"/config/.git", "targetNamespace: config", "targetNamespace: "+Home,
 	).Replace(string(example)))
+	// The next test uses the same names. This runs before the controllers stop, so they can remove their finalizers.
+	t.Cleanup(func() {
+		_, err := kubernetes.run("admin", "", "delete", "--namespace", fluxNamespace, "--timeout=2m", "Kustomization,GitRepository", "config")
+		Check(t, err)
+	})
 	made.isKnown = true
 	made.expect(t, "ReconciliationSucceeded", "")
 	return made
