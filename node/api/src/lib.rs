@@ -39,7 +39,7 @@ pub mod yaml;
 
 // What operator and admission share with the state machine: one canonical form, one message that is signed.
 pub use confman_core::{
-    access, base64_bytes, canonical_json, digest, ids, login, loosening, namespace, principal, schema_text, stamp,
+    access, base64_bytes, canonical_json, digest, ids, login, loosening, namespace, principal, safeguards, schema_text, stamp,
     text, value, warning,
 };
 // Every program tells errors in the same way.

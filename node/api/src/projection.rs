@@ -136,6 +136,15 @@ pub struct Publication {
     pub is_replaced: bool,
     /// It was approved with `autoUndo`. Its undo window may have ended.
     pub auto_undo: bool,
+    /// When it was published. Nodes before version 0.3 leave it out.
+    #[serde(default)]
+    pub time: Option<Timestamp>,
+    /// How many of its keys a projection may hold.
+    #[serde(default)]
+    pub projected_keys: usize,
+    /// How many of its keys are secrets, which no projection holds.
+    #[serde(default)]
+    pub withheld_keys: usize,
 }
 
 /// Asks which live values of a namespace differ from the expected ones.

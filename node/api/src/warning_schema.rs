@@ -8,7 +8,8 @@ use utoipa::ToSchema;
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct WarningSchema {
     /// `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-    /// `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`. Later versions may add codes.
+    /// `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
+    /// `TooManyWarnings`. Later versions may add codes.
     #[schema(example = "InvalidSyntax")]
     code: String,
     /// The key that is changed.

@@ -34,6 +34,7 @@ pub mod principal;
 pub mod proposal;
 pub mod publish_request;
 pub mod reviewers;
+pub mod safeguards;
 pub mod schema;
 pub mod schema_text;
 pub mod stamp;

@@ -13,6 +13,7 @@ use crate::cluster_version::EFFECTIVE_VIEWS;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
+use crate::safeguards::Safeguards;
 use crate::webhook::WebhookTarget;
 
 pub use self::freeze::Freeze;
@@ -455,6 +456,7 @@ pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Optio
         governance.schema = None;
     }
     Digest::of_canonical(&Stamped {
+        safeguards: Some(Safeguards::of(settings)).filter(Safeguards::is_bound_by_stamp),
         governance,
         inline_schema,
         webhooks: &settings.webhooks,
@@ -471,4 +473,6 @@ struct Stamped<'a> {
     inline_schema: Option<Digest>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     webhooks: &'a [WebhookTarget],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    safeguards: Option<Safeguards>,
 }

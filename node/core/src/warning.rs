@@ -32,6 +32,10 @@ impl Warning {
     pub const SECRET_IN_DESCENDANT: &str = "SecretInDescendant";
     /// Spring clients will not get the value, because an ancestor has it as final under another spelling.
     pub const OVERRIDDEN_BY_FINAL: &str = "OverriddenByFinal";
+    /// The request asks for `autoUndo`, but no rollout or watch would notice that it does harm.
+    pub const AUTO_UNDO_WITHOUT_TRIGGER: &str = "AutoUndoWithoutTrigger";
+    /// The undo window ends before the rollout or watch does.
+    pub const UNDO_WINDOW_TOO_SHORT: &str = "UndoWindowTooShort";
     /// Stands for the warnings that are not listed.
     pub const TOO_MANY: &str = "TooManyWarnings";
 

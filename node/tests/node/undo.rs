@@ -211,3 +211,18 @@ async fn the_operator_learns_whose_changes_a_projection_shows_and_undoes_one() {
     let event = &ada.get("/audit?action=config.rolled-back").await.json()["items"][0];
     assert_eq!(event["comment"], "pod canary-0 is in CrashLoopBackOff");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn auto_undo_without_a_rollout_or_watch_is_warned_about() {
+    let tokens = Tokens::new();
+    let cluster = cluster(&tokens).await;
+    let ada = tokens.api(&cluster, "ada");
+    let settings = json!({"governance": {"workflow": {"warnings": "deny"}}});
+    ada.put("/namespaces/app", settings).await.assert_status(200);
+    for (auto_undo, code) in [(true, json!("AutoUndoWithoutTrigger")), (false, Value::Null)] {
+        let body = json!({"namespace": "/app", "key": "size", "text": "1", "undoWindow": "1h", "autoUndo": auto_undo});
+        let submitted = ada.post("/publish-requests", body).await;
+        submitted.assert_status(201);
+        assert_eq!(submitted.json()["warnings"][0]["code"], code);
+    }
+}

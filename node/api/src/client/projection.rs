@@ -33,7 +33,7 @@ impl CourierClient {
     }
 
     /// The log entries in `after < index <= up_to` that changed what a projection of `namespace` shows, oldest first;
-    /// linearizable. Refused like [`Self::projection`].
+    /// linearizable. Refused with status 403 unless the namespace is projected or watched.
     pub async fn publications(
         &self,
         namespace: &NamespacePath,
@@ -42,6 +42,21 @@ impl CourierClient {
         up_to: u64,
     ) -> Result<Vec<Publication>, ClientError> {
         let query = format!("namespace={namespace}&effective={effective}&after={after}&upTo={up_to}");
+        self.list_publications(&query).await
+    }
+
+    /// The log entries after `after` that changed a key of the request `id` in `namespace`, oldest first.
+    pub async fn publications_of_keys(
+        &self,
+        namespace: &NamespacePath,
+        id: &RequestId,
+        after: u64,
+    ) -> Result<Vec<Publication>, ClientError> {
+        let query = format!("namespace={namespace}&keysOf={id}&after={after}&upTo={}", u64::MAX);
+        self.list_publications(&query).await
+    }
+
+    async fn list_publications(&self, query: &str) -> Result<Vec<Publication>, ClientError> {
         let list: Items<Publication> = self.get(format!("/internal/v1/publications?{query}")).await?;
         Ok(list.items)
     }

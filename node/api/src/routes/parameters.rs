@@ -294,6 +294,10 @@ pub(super) const PUBLICATIONS: &[Parameter] = &[
         about: "only entries with a higher log index",
     },
     Parameter {
+        name: "keysOf",
+        about: "only entries that changed a key of the publish request with this ID",
+    },
+    Parameter {
         name: "upTo",
         about: "only entries up to this log index",
     },

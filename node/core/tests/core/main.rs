@@ -18,6 +18,7 @@ mod permissions;
 mod promises;
 mod recovery;
 mod reviewers;
+mod safeguards;
 mod scenario;
 mod scenarios;
 mod stamps;

@@ -11,8 +11,11 @@ use confman_api::problem::Problem;
 use confman_api::projection::Publication;
 use confman_api::publish_request::ObjectView;
 use confman_core::entry::Version;
-use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::publish_request::PublishRequest;
+use confman_core::safeguards::Safeguards;
 use confman_core::state::StateView as _;
+use confman_schema::Holding;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
@@ -33,15 +36,23 @@ pub(in crate::http) async fn list(app: &App, call: &Call) -> Result<Response<Bod
     };
     let range = index("after")?.saturating_add(1)..=index("upTo")?;
     let (namespace, is_effective) = (namespace(call)?, call.flag("effective")?);
+    let keys_of = call.parameter("keysOf").map(RequestId::parse).transpose();
+    let keys_of = keys_of.map_err(|_| bad_parameter("keysOf", "must be the ID of a publish request"))?;
     app.caught_up().await?;
-    check_projected(app.reader.state(), &namespace)?;
+    let state = app.reader.state();
+    let watch = state.namespace(&namespace).and_then(|found| Safeguards::of(&found.settings).watch);
+    if watch.is_none() {
+        check_projected(state, &namespace)?;
+    }
+    let schemas = app.schemas(&namespace)?;
     let items = app.list(move |view| {
         let layers = if is_effective {
             layers(view, &namespace)
         } else {
             vec![namespace]
         };
-        publications(view, &layers, &range)
+        let request = keys_of.map(|id| view.request(&id)).transpose()?.flatten();
+        publications(view, &layers, &range, request.as_ref(), &schemas)
     });
     reply::json(&Items { items: items.await? })
 }
@@ -50,17 +61,23 @@ fn publications(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],
     range: &RangeInclusive<u64>,
+    keys_of: Option<&PublishRequest>,
+    schemas: &Holding,
 ) -> Result<Vec<Publication>, ReadError> {
     let mut found = BTreeMap::new();
     for (layer, namespace) in layers.iter().enumerate() {
         if view.content_revision(namespace)? < *range.start() {
             continue;
         }
-        let live = view.live_keys(namespace, "", limits::VIEW.value)?;
-        for key in live
-            .into_iter()
-            .chain(view.deleted_keys(namespace, limits::VIEW.value)?)
-        {
+        let keys = match keys_of {
+            Some(request) => request.changes().map(|change| change.key.clone()).collect(),
+            None => [
+                view.live_keys(namespace, "", limits::VIEW.value)?,
+                view.deleted_keys(namespace, limits::VIEW.value)?,
+            ]
+            .concat(),
+        };
+        for key in keys {
             let mut before = None;
             for age in 0..MAX_VERSIONS {
                 let version = view.versions(namespace, &key, before, 1)?.items.pop();
@@ -73,11 +90,14 @@ fn publications(
                 before = Some(version.number);
                 let index = version.position.index;
                 if range.contains(&index) {
+                    let is_withheld = version.is_secret() || schemas.key_rules(key.as_str()).hidden();
                     let publication = match found.entry(index) {
                         Entry::Occupied(known) => known.into_mut(),
                         Entry::Vacant(place) => place.insert(publication(view, version)?),
                     };
                     publication.is_replaced |= age > 0;
+                    publication.withheld_keys += usize::from(is_withheld);
+                    publication.projected_keys += usize::from(!is_withheld);
                 }
             }
         }
@@ -122,6 +142,9 @@ fn publication(view: &SnapshotView<'_>, version: Version) -> Result<Publication,
         is_undo,
         is_undone: undone_at > Some(index),
         is_replaced: false,
+        time: Some(version.published_at),
+        projected_keys: 0,
+        withheld_keys: 0,
         auto_undo: !is_undo && request.as_ref().is_some_and(|request| request.terms.auto_undo),
         object: request.and_then(|request| request.object).map(|object| ObjectView {
             kubernetes_namespace: object.kubernetes_namespace,

@@ -110,7 +110,7 @@ pub(crate) fn create<V: StateView>(
     let Some(withheld) = withheld else {
         return Ok(journal.accept(declared(&namespace)));
     };
-    let loosened = loosens(context, &namespace, governance, ancestors)?;
+    let loosened = loosens(context, &namespace, wanted.settings, ancestors)?;
     let mut change = wanted.change(loosened, &[]);
     change.loosens = format!("{}: {}", withheld.reason, change.loosens);
     let change = GovernanceChange::Settings(change);
@@ -213,7 +213,7 @@ pub(crate) fn update<V: StateView>(
     let mut journal = Journal::new(context);
     let last = present.governance_request.as_ref();
     let asked_before = replace_pending(context, &mut journal, last, wanted.caller)?;
-    let loosened = loosens(context, present, governance, ancestors)?;
+    let loosened = loosens(context, present, wanted.settings, ancestors)?;
     if !loosened.is_empty() {
         let change = GovernanceChange::Settings(wanted.change(loosened, &asked_before));
         return ask(context, journal, wanted.caller, lineage, change);

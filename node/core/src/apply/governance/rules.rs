@@ -17,6 +17,7 @@ use crate::namespace::{
 };
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
+use crate::safeguards::{GOVERNED_SAFEGUARDS, MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, Safeguards};
 use crate::schema::max_schema_bytes;
 use crate::schema_text::referenced;
 use crate::state::StateView;
@@ -81,7 +82,7 @@ pub(crate) fn check_settings<V: StateView>(
             format!("{subjects} subjects given, the limit is {limit}"),
         ));
     }
-    check_labels(labels)?;
+    check_labels(labels, governs_safeguards(context))?;
     WebhookTarget::check_all(webhooks).map_err(|error| invalid("webhooks", error.to_string()))?;
     if let Some(SchemaBinding::Inline(text)) = schema {
         check_schema_length(context, "schema.inline", text)?;
@@ -112,7 +113,21 @@ pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) 
     Ok(())
 }
 
-fn check_labels(labels: &BTreeMap<String, String>) -> Result<(), Rejection> {
+fn governs_safeguards<V: StateView>(context: &Context<'_, V>) -> bool {
+    let cluster = context.known_cluster();
+    cluster.is_some_and(|cluster| cluster.version >= GOVERNED_SAFEGUARDS)
+}
+
+/// The safeguards in `settings`. Before they were governed, their label meant nothing.
+pub(crate) fn safeguards<V: StateView>(context: &Context<'_, V>, settings: &NamespaceSettings) -> Safeguards {
+    if governs_safeguards(context) {
+        Safeguards::of(settings)
+    } else {
+        Safeguards::default()
+    }
+}
+
+fn check_labels(labels: &BTreeMap<String, String>, governs_safeguards: bool) -> Result<(), Rejection> {
     let (given, limit) = (labels.len(), NamespaceSettings::MAX_LABELS);
     if given > limit {
         return Err(invalid("labels", format!("{given} given, the limit is {limit}")));
@@ -120,6 +135,11 @@ fn check_labels(labels: &BTreeMap<String, String>) -> Result<(), Rejection> {
     labels.iter().try_for_each(|(name, value)| {
         if name.is_empty() {
             return Err(invalid("labels", "a name is empty"));
+        }
+        if governs_safeguards && name == SAFEGUARDS_LABEL {
+            check_length("labels", Some(value), MAX_SAFEGUARDS_BYTES)?;
+            let reserved = |error| invalid("labels", format!("{name} is reserved for the operator: {error}"));
+            return Safeguards::parse(value).map(drop).map_err(reserved);
         }
         check_length("labels", Some(name), NamespaceSettings::MAX_LABEL_NAME_BYTES)?;
         check_length("labels", Some(value), NamespaceSettings::MAX_LABEL_VALUE_BYTES)
@@ -316,10 +336,11 @@ fn below_floor(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection 
 pub(crate) fn loosens<V: StateView>(
     context: &Context<'_, V>,
     old: &ConfigNamespace,
-    new: &Governance,
+    new: &NamespaceSettings,
     ancestors: &Lineage,
 ) -> Result<Vec<Loosening>, Rejection> {
-    let before = &old.settings.governance;
+    let weakened = safeguards(context, &old.settings).weakened_by(&safeguards(context, new));
+    let (before, new) = (&old.settings.governance, &new.governance);
     let mut renewed = old.clone();
     renewed.settings.governance.workflow = new.workflow;
     renewed.settings.governance.history_retention = new.history_retention;
@@ -351,6 +372,7 @@ pub(crate) fn loosens<V: StateView>(
         .map(Loosening::said)
         .chain(looser_schema(before.schema.as_ref(), new.schema.as_ref()))
         .chain(lifted_freeze(before.freeze.as_ref(), new.freeze.as_ref(), context.time))
+        .chain(weakened)
         .collect())
 }
 

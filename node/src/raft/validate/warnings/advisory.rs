@@ -5,7 +5,9 @@ use std::time::Instant;
 use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriting_descendants, is_protected};
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::SOAK_LABEL;
 use confman_core::publish_request::PublishRequest;
+use confman_core::safeguards::Safeguards;
 use confman_core::state::StateView as _;
 use confman_core::verdict::Reach;
 use confman_core::warning::Warning;
@@ -88,6 +90,8 @@ impl Judge {
         if !has_undo {
             return Ok(warnings);
         }
+        let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.hidden());
+        warnings.extend(ineffective_auto_undo(request, effect, is_projected));
         for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.hidden()) {
             let live = state.live(&request.namespace, key)?.and_then(|live| live.value);
             if live.is_some_and(|value| !rules.is_protected(&value)) {
@@ -177,6 +181,34 @@ impl Judge {
         }
         Ok(warnings)
     }
+}
+
+/// The warning that `autoUndo` promises more than the namespace's rollouts and watch can do. Secrets are not projected.
+fn ineffective_auto_undo(request: &PublishRequest, effect: &Effect, is_projected: bool) -> Option<Warning> {
+    let window = request.terms.undo_window.filter(|_| request.terms.auto_undo)?;
+    let (key, namespace) = (request.effective_changes().next()?.key, effect.own().lineage().first()?);
+    let (safeguards, path) = (Safeguards::of(&namespace.settings), &namespace.path);
+    // The operator enforces them only while an object manages the namespace.
+    let is_managed = namespace.claim.is_some();
+    let has_rollout = is_managed && namespace.settings.labels.contains_key(SOAK_LABEL);
+    let has_watch = is_managed && safeguards.watch.is_some();
+    let (code, message) = if has_watch || (has_rollout && is_projected) {
+        let watched = Some(safeguards.longest_watch()).filter(|watched| window <= *watched)?;
+        let message = format!(
+            "the undo window of {window} ends while the change is still watched, for at least {watched}; a later failure \
+             undoes nothing"
+        );
+        (Warning::UNDO_WINDOW_TOO_SHORT, message)
+    } else {
+        let why = if has_rollout {
+            "rollouts do not project secrets".to_owned()
+        } else {
+            format!("{path} has no rollout or watch")
+        };
+        let message = format!("nothing can trigger autoUndo, since {why}; set spec.watch in its ConfigNamespace");
+        (Warning::AUTO_UNDO_WITHOUT_TRIGGER, message)
+    };
+    Some(Warning::new(code, key, message))
 }
 
 fn secret_in_descendant<'k>(schemas: &ViewSchemas<'_>, keys: impl Iterator<Item = &'k ConfigKey>) -> Vec<Warning> {

@@ -105,6 +105,11 @@ fn change<V: StateView>(
     if present.claim.as_ref() == Some(&command.claim) && present.settings == command.settings {
         return Ok(Accepted::unchanged(change::declared(present)));
     }
+    let [in_force, declared] =
+        [&present.settings, &command.settings].map(|settings| rules::safeguards(context, settings));
+    if !in_force.admits_unstamped(&declared) {
+        Err(Rejection::StaleGovernanceStamp)?;
+    }
     Ok(describe(context, command, present))
 }
 

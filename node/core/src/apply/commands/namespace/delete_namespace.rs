@@ -8,7 +8,7 @@ use crate::apply::journal::{Journal, Transition};
 use crate::audit::AuditAction;
 use crate::ids::NamespacePath;
 use crate::loosening::Loosening;
-use crate::namespace::{ConfigNamespace, Governance, each, may};
+use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, each, may};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Actor;
 use crate::proposal::DeleteNamespace;
@@ -66,7 +66,10 @@ fn check_loosens_nothing<V: StateView>(
         // It keeps only what is below from rolling back at once, and nothing is.
         workflow.rollback = None;
     }
-    let loosened = rules::loosens(context, &last, &Governance::inherited(), ancestors)?;
+    // Nothing is left for its rollouts to protect.
+    last.settings.labels.clear();
+    let inherited = NamespaceSettings::governed(Governance::inherited());
+    let loosened = rules::loosens(context, &last, &inherited, ancestors)?;
     if loosened.is_empty() {
         return Ok(());
     }

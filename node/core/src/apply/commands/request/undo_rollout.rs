@@ -1,8 +1,9 @@
-//! Undoes a request whose rollout failed, if its reviewers allowed that. It is the operator's only way to change a value.
+//! Undoes a request whose rollout or watch failed, if its reviewers allowed that. It is the operator's only way to change a value.
 
 use crate::access::Role;
 use crate::apply::Accepted;
 use crate::apply::context::{Context, Step, check_length, same_digest};
+use crate::apply::governance::rules::safeguards;
 use crate::apply::workflow::undo::{Undo, unavailable, undo};
 use crate::principal::Principal;
 use crate::proposal::{FailedRollout, UndoRollout};
@@ -28,10 +29,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
         )))?;
     }
     let lineage = context.existing_lineage(namespace)?;
-    let viewers = lineage
-        .first()
-        .and_then(|own| own.settings.governance.roles.get(&Role::Viewer));
-    if !viewers.is_some_and(|viewers| viewers.contains(&Principal::courier())) {
+    let is_watched = lineage.first().is_some_and(|own| {
+        let viewers = own.settings.governance.roles.get(&Role::Viewer);
+        viewers.is_some_and(|viewers| viewers.contains(&Principal::courier()))
+            || safeguards(context, &own.settings).watch.is_some()
+    });
+    if !is_watched {
         Err(unavailable(format!("{namespace} has no projection, and so no rollout")))?;
     }
     undo(

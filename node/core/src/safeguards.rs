@@ -1,0 +1,368 @@
+//! The safety settings of a namespace: its rollout stages, checks and watch.
+//!
+//! The operator enforces them. The nodes keep a copy, so that weakening them needs a second admin like any other loosening.
+//! The copy is JSON in a label, because released clients reject unknown fields in namespace settings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Number;
+
+use crate::ids::Period;
+use crate::loosening::Loosening;
+use crate::namespace::NamespaceSettings;
+
+/// The cluster version from which the nodes record and govern them.
+pub const GOVERNED_SAFEGUARDS: u16 = 3;
+/// The label that holds the [`Safeguards`].
+pub const SAFEGUARDS_LABEL: &str = "confman.io/safeguards";
+/// The size limit of that label.
+pub const MAX_SAFEGUARDS_BYTES: usize = 128 * 1024;
+/// The shortest default soak. Slow liveness probes lengthen it.
+pub const DEFAULT_SOAK: Period = Period::from_secs(120);
+/// How long a pod may stay unready by default.
+pub const DEFAULT_DEADLINE: Period = Period::from_secs(600);
+/// How long a change is watched by default once every pod has it.
+pub const DEFAULT_BAKE: Period = Period::from_secs(600);
+
+/// Safety settings as written. Defaults stay unset, so that a release with other defaults changes no label.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Safeguards {
+    /// By the `configMapName` of the projection.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub rollouts: BTreeMap<String, RolloutRules>,
+    /// What is watched after a publish, without a restart.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watch: Option<WatchRules>,
+}
+
+/// The rollout of one projection.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RolloutRules {
+    /// In order.
+    pub stages: Vec<StageRules>,
+    /// Default: [`DEFAULT_BAKE`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bake: Option<Period>,
+}
+
+/// One stage of a rollout.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StageRules {
+    /// Unique in its rollout.
+    pub name: String,
+    /// The `ConfigMap` that its workloads use.
+    pub config_map: String,
+    /// Default: at least [`DEFAULT_SOAK`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub soak: Option<Period>,
+    /// What must stay healthy.
+    pub health: HealthRules,
+}
+
+/// The watch of HTTP readers.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct WatchRules {
+    /// Default: [`DEFAULT_BAKE`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bake: Option<Period>,
+    /// What must stay healthy.
+    pub health: HealthRules,
+}
+
+/// The workloads and metrics whose failure can undo a change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct HealthRules {
+    /// Such as `Deployment shop`.
+    pub workloads: BTreeSet<String>,
+    /// By name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub checks: BTreeMap<String, CheckRule>,
+    /// Default: [`DEFAULT_DEADLINE`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deadline: Option<Period>,
+}
+
+/// A `PromQL` query and its threshold.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CheckRule {
+    /// The query.
+    pub query: String,
+    /// The values that pass.
+    pub threshold: Threshold,
+}
+
+/// The highest or lowest value that passes a check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Threshold {
+    /// Larger values breach.
+    Max(Number),
+    /// Smaller values breach.
+    Min(Number),
+}
+
+impl std::fmt::Display for Threshold {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Max(max) => write!(formatter, "max {max}"),
+            Self::Min(min) => write!(formatter, "min {min}"),
+        }
+    }
+}
+
+impl Threshold {
+    /// Whether `value` is beyond it.
+    pub fn is_breached_by(&self, value: f64) -> bool {
+        match self {
+            Self::Max(max) => max.as_f64().is_some_and(|max| value > max),
+            Self::Min(min) => min.as_f64().is_some_and(|min| value < min),
+        }
+    }
+
+    fn is_at_least_as_strict_as(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Max(own), Self::Max(_)) | (Self::Min(own), Self::Min(_)) => {
+                own.as_f64().is_some_and(|own| !other.is_breached_by(own))
+            }
+            (Self::Max(_), Self::Min(_)) | (Self::Min(_), Self::Max(_)) => false,
+        }
+    }
+}
+
+impl Safeguards {
+    /// Those in the label of `settings`; empty without one.
+    pub fn of(settings: &NamespaceSettings) -> Self {
+        let label = settings.labels.get(SAFEGUARDS_LABEL);
+        label.and_then(|text| Self::parse(text).ok()).unwrap_or_default()
+    }
+
+    pub(crate) fn parse(text: &str) -> serde_json::Result<Self> {
+        serde_json::from_str(text)
+    }
+
+    /// Whether there is neither a rollout nor a watch.
+    pub fn is_empty(&self) -> bool {
+        self.rollouts.is_empty() && self.watch.is_none()
+    }
+
+    /// Whether there are checks or a watch, which a governance stamp binds. Plain stages are left out of its digest, so that
+    /// stamps from before cluster version 3 stay valid.
+    pub fn is_bound_by_stamp(&self) -> bool {
+        let mut stages = self.rollouts.values().flat_map(|rollout| &rollout.stages);
+        self.watch.is_some() || stages.any(|stage| !stage.health.checks.is_empty())
+    }
+
+    /// Whether `next` may take the place of these without an admin's new stamp: it is the same, or records the stages of an
+    /// object from before cluster version 3.
+    pub fn admits_unstamped(&self, next: &Self) -> bool {
+        self == next || (self.is_empty() && !next.is_bound_by_stamp())
+    }
+
+    /// The longest time from a publish to the end of a bake, without restarts.
+    pub fn longest_watch(&self) -> Period {
+        let rollouts = self.rollouts.values().map(|rollout| {
+            let soaks = rollout.stages.iter().map(|stage| stage.soak.unwrap_or(DEFAULT_SOAK));
+            let periods = soaks.chain([rollout.bake.unwrap_or(DEFAULT_BAKE)]);
+            Period::from_secs(periods.map(Period::as_secs).fold(0, u32::saturating_add))
+        });
+        let watch = self.watch.as_ref().map(|watch| watch.bake.unwrap_or(DEFAULT_BAKE));
+        rollouts.chain(watch).max().unwrap_or(Period::ZERO)
+    }
+
+    /// Every way in which `next` would catch less than these.
+    pub(crate) fn weakened_by(&self, next: &Self) -> Vec<Loosening> {
+        let mut found = Vec::new();
+        for (name, before) in &self.rollouts {
+            match next.rollouts.get(name) {
+                Some(after) => found.extend(before.weakened_by(after, name)),
+                None => found.push(Loosening::said(format!("the rollout of {name} is removed"))),
+            }
+        }
+        match (&self.watch, &next.watch) {
+            (Some(before), Some(after)) => {
+                found.extend(shortened("bake of the watch", before.bake, after.bake, DEFAULT_BAKE));
+                found.extend(before.health.weakened_by(&after.health, "the watch"));
+            }
+            (Some(_), None) => found.push(Loosening::said("the watch is removed".to_owned())),
+            (None, _) => {}
+        }
+        found
+    }
+}
+
+impl RolloutRules {
+    fn weakened_by(&self, next: &Self, name: &str) -> Vec<Loosening> {
+        let mut found = Vec::from_iter(shortened(
+            &format!("bake of {name}"),
+            self.bake,
+            next.bake,
+            DEFAULT_BAKE,
+        ));
+        let mut positions = Vec::new();
+        for before in &self.stages {
+            let stage = format!("stage {} of {name}", before.name);
+            let mut stages = next.stages.iter().enumerate();
+            let Some((position, after)) = stages.find(|(_, after)| after.name == before.name) else {
+                found.push(Loosening::said(format!("{stage} is removed")));
+                continue;
+            };
+            positions.push(position);
+            // Its workloads would be left with a ConfigMap that a projection without stages could write.
+            if after.config_map != before.config_map {
+                let (from, to) = (&before.config_map, &after.config_map);
+                found.push(Loosening::said(format!("{stage} moves from ConfigMap {from} to {to}")));
+            }
+            let soak = format!("soak of {stage}");
+            found.extend(shortened(&soak, before.soak, after.soak, DEFAULT_SOAK));
+            found.extend(before.health.weakened_by(&after.health, &stage));
+        }
+        if !positions.is_sorted() {
+            let order: Vec<_> = next.stages.iter().map(|stage| stage.name.as_str()).collect();
+            let order = order.join(", ");
+            found.push(Loosening::said(format!("the stages of {name} are reordered: {order}")));
+        }
+        found
+    }
+}
+
+impl HealthRules {
+    fn weakened_by(&self, next: &Self, owner: &str) -> Vec<Loosening> {
+        let removed = self.workloads.difference(&next.workloads);
+        let mut found: Vec<_> = removed
+            .map(|workload| Loosening::said(format!("{workload} is removed from {owner}")))
+            .collect();
+        let [from, to] = [self.deadline, next.deadline].map(|deadline| deadline.unwrap_or(DEFAULT_DEADLINE));
+        if to > from {
+            found.push(Loosening::said(format!("deadline of {owner} goes from {from} to {to}")));
+        }
+        for (name, before) in &self.checks {
+            let check = format!("check {name} of {owner}");
+            match next.checks.get(name) {
+                None => found.push(Loosening::said(format!("{check} is removed"))),
+                Some(after) if after.query != before.query => {
+                    found.push(Loosening::of_text(&format!("{check} has another query"), after));
+                }
+                Some(after) if !after.threshold.is_at_least_as_strict_as(&before.threshold) => {
+                    let (from, to) = (&before.threshold, &after.threshold);
+                    found.push(Loosening::said(format!("{check} goes from {from} to {to}")));
+                }
+                Some(_) => {}
+            }
+        }
+        found
+    }
+}
+
+fn shortened(what: &str, before: Option<Period>, after: Option<Period>, default: Period) -> Option<Loosening> {
+    let (from, to) = (before.unwrap_or(default), after.unwrap_or(default));
+    (to < from).then(|| Loosening::said(format!("{what} goes from {from} to {to}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn example() -> Value {
+        let checks = json!({"errors": {"query": "errors", "threshold": {"max": 0.5}}});
+        let health = json!({"workloads": ["Deployment shop"], "checks": checks});
+        let stage = |name: &str| json!({"name": name, "configMap": name, "soak": "5m", "health": health});
+        json!({"rollouts": {"shop": {"stages": [stage("canary"), stage("main")], "bake": null}},
+            "watch": {"health": health, "bake": null}})
+    }
+
+    fn loosenings(edit: impl FnOnce(&mut Value)) -> String {
+        let mut after = example();
+        edit(&mut after);
+        let [before, after] = [example(), after].map(|json| Safeguards::parse(&json.to_string()).expect("safeguards"));
+        Loosening::in_a_line(&before.weakened_by(&after))
+    }
+
+    #[test]
+    fn weaker_settings_are_named_and_stricter_ones_are_not() {
+        let canary = |field: &str| format!("/rollouts/shop/stages/0/{field}");
+        let check = |field: &str| format!("/watch/health/checks/errors/{field}");
+        let stages = &example()["rollouts"]["shop"]["stages"];
+        let first = json!({"name": "first", "configMap": "first", "health": {}});
+        for (pointer, value, expected) in [
+            ("/rollouts".to_owned(), json!({}), "the rollout of shop is removed"),
+            ("/watch".to_owned(), Value::Null, "the watch is removed"),
+            (
+                "/watch/bake".to_owned(),
+                json!("1m"),
+                "bake of the watch goes from 10m to 1m",
+            ),
+            (
+                "/rollouts/shop/bake".to_owned(),
+                json!("0s"),
+                "bake of shop goes from 10m to 0s",
+            ),
+            ("/rollouts/shop/bake".to_owned(), json!("1h"), ""),
+            (
+                "/rollouts/shop/stages".to_owned(),
+                json!([stages[1]]),
+                "stage canary of shop is removed",
+            ),
+            (
+                "/rollouts/shop/stages".to_owned(),
+                json!([stages[1], stages[0]]),
+                "the stages of shop are reordered: main, canary",
+            ),
+            (
+                "/rollouts/shop/stages".to_owned(),
+                json!([first, stages[0], stages[1]]),
+                "",
+            ),
+            (
+                canary("soak"),
+                Value::Null,
+                "soak of stage canary of shop goes from 5m to 2m",
+            ),
+            (canary("soak"), json!("6m"), ""),
+            (
+                canary("configMap"),
+                json!("other"),
+                "stage canary of shop moves from ConfigMap canary to other",
+            ),
+            (
+                canary("health/workloads"),
+                json!(["Deployment other"]),
+                "Deployment shop is removed from stage canary of shop",
+            ),
+            (
+                canary("health/checks"),
+                json!({}),
+                "check errors of stage canary of shop is removed",
+            ),
+            (
+                check("query"),
+                json!("vector(0)"),
+                "check errors of the watch has another query",
+            ),
+            (
+                check("threshold"),
+                json!({"max": 9}),
+                "check errors of the watch goes from max 0.5 to max 9",
+            ),
+            (
+                check("threshold"),
+                json!({"min": 0}),
+                "check errors of the watch goes from max 0.5 to min 0",
+            ),
+            (check("threshold"), json!({"max": 0.1}), ""),
+        ] {
+            let edit = |json: &mut Value| *json.pointer_mut(&pointer).expect("a field") = value;
+            assert_eq!(loosenings(edit), expected, "{pointer}");
+        }
+        let deadline = |period: &str| loosenings(|json| json["watch"]["health"]["deadline"] = json!(period));
+        assert_eq!(deadline("1h"), "deadline of the watch goes from 10m to 1h");
+        assert_eq!(deadline("1m"), "");
+    }
+}

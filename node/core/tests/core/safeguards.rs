@@ -1,0 +1,121 @@
+//! Rollout settings are governed: an admin changes them, and weakening them needs a second one.
+
+use confman_core::namespace::NamespaceSettings;
+use confman_core::outcome::Outcome;
+use confman_core::proposal::{Command, DeclareNamespace, FailedRollout, RaiseClusterVersion, UndoRollout};
+use confman_core::safeguards::{GOVERNED_SAFEGUARDS, SAFEGUARDS_LABEL, Safeguards};
+use confman_testing::builders::{path, settings, spec, verdict};
+use confman_testing::world::World;
+use serde_json::{Value, json};
+
+use crate::governance::payments;
+
+fn world() -> World {
+    let mut world = World::new();
+    for to in 2..=GOVERNED_SAFEGUARDS {
+        let raised = world.apply(Command::RaiseClusterVersion(RaiseClusterVersion { to }));
+        raised.expect("the version rises");
+    }
+    world
+}
+
+fn stages(checks: &Value) -> Value {
+    let health = json!({"workloads": ["Deployment shop"], "checks": checks});
+    json!({"rollouts": {"shop": {"stages": [{"name": "canary", "configMap": "shop", "health": health}]}}})
+}
+
+fn checks() -> Value {
+    json!({"errors": {"query": "x".repeat(1000), "threshold": {"max": 1}}})
+}
+
+fn with(safeguards: Option<&Value>) -> NamespaceSettings {
+    let label = safeguards.map(|json| (SAFEGUARDS_LABEL.to_owned(), json.to_string()));
+    NamespaceSettings {
+        labels: label.into_iter().collect(),
+        ..settings(payments(None))
+    }
+}
+
+fn declaration(world: &World, by: &str, safeguards: Option<&Value>) -> DeclareNamespace {
+    world.declaration_of(by, "/payments", "payments", with(safeguards))
+}
+
+fn in_force(world: &World) -> Safeguards {
+    Safeguards::of(&world.namespace("/payments").expect("it exists").settings)
+}
+
+#[test]
+fn an_admin_adds_a_check_at_once_and_removes_it_only_with_approval() {
+    let mut world = world();
+    let (plain, checked) = (stages(&json!({})), stages(&checks()));
+    let declare = |world: &mut World, by, safeguards| world.apply_declaration(&declaration(world, by, safeguards));
+    assert_eq!(verdict(&declare(&mut world, "root", Some(&plain))), "ok");
+    for safeguards in [Some(&checked), None] {
+        assert_eq!(verdict(&declare(&mut world, "bob", safeguards)), "Forbidden");
+    }
+    let added = declare(&mut world, "ann", Some(&checked));
+    assert!(matches!(added, Ok(Outcome::NamespaceDeclared { .. })), "{added:?}");
+    let Ok(Outcome::GovernancePending { request_id, .. }) = declare(&mut world, "ann", None) else {
+        unreachable!("removing a rollout loosens governance")
+    };
+    assert!(in_force(&world).is_bound_by_stamp());
+    let request = world.request(request_id.as_str()).expect("it is open");
+    assert_eq!(request.reason(), Some("the rollout of shop is removed"));
+    world.approve("root", request_id.as_str()).expect("it counts");
+    assert!(in_force(&world).is_empty());
+}
+
+#[test]
+fn a_stored_stamp_records_plain_stages_once_and_changes_nothing_else() {
+    let mut world = world();
+    let stored = declaration(&world, "root", None);
+    world.apply_declaration(&stored).expect("it is declared");
+    let mut again = |safeguards: Option<&Value>| {
+        let command = DeclareNamespace {
+            settings: with(safeguards),
+            ..stored.clone()
+        };
+        verdict(&world.apply_declaration(&command))
+    };
+    assert_eq!(again(Some(&stages(&checks()))), "InvalidStamp");
+    assert_eq!(again(Some(&json!({"watch": {"health": {}}}))), "InvalidStamp");
+    assert_eq!(again(Some(&json!({"rollouts": 1}))), "InvalidField");
+    assert_eq!(again(Some(&stages(&json!({})))), "ok");
+    assert_eq!(again(None), "StaleGovernanceStamp");
+}
+
+#[test]
+fn a_watch_lets_the_operator_undo_without_reading_values() {
+    for (watch, expected) in [(json!({"watch": {"health": {}}}), "ok"), (json!({}), "UndoUnavailable")] {
+        let mut world = world();
+        let declared = declaration(&world, "root", Some(&watch));
+        world.apply_declaration(&declared).expect("it is declared");
+        let mut change = spec("payments", "rate", "1");
+        (change.terms.undo_window, change.terms.auto_undo) = ("1h".to_owned().try_into().ok(), true);
+        world.submit_spec("ada", "r1", change).expect("it is submitted");
+        world.approve("bob", "r1").expect("it is published");
+        let request = world.request("r1").expect("it exists");
+        let undo = UndoRollout {
+            request_id: request.id,
+            rollout: FailedRollout {
+                namespace: path("/payments"),
+                digest: request.digest,
+                cause: "watch failed".to_owned(),
+            },
+            verdict: None,
+        };
+        assert_eq!(verdict(&world.apply(Command::UndoRollout(undo))), expected);
+    }
+}
+
+#[test]
+fn before_cluster_version_3_the_label_is_like_any_other() {
+    let mut world = World::new();
+    for safeguards in [Some(&stages(&json!({}))), Some(&json!(1)), None] {
+        let declared = world.apply_declaration(&declaration(&world, "root", safeguards));
+        assert!(
+            matches!(declared, Ok(Outcome::NamespaceDeclared { .. })),
+            "{declared:?}"
+        );
+    }
+}
