@@ -18,6 +18,7 @@ use crate::network::NetworkSettings;
 use crate::operation::{NodeLimits, ObjectMetadata, Observability, Placement, RaftSettings, Volumes, WebhookSettings};
 use crate::publish_request::{RefusedReview, Review};
 use crate::requests::Requests;
+use crate::rollout::Prometheus;
 use crate::schema;
 use crate::tls::{SecretRef, Tls};
 use crate::workflow::{HistoryRetention, Workflow};
@@ -140,6 +141,11 @@ pub struct ConfmanClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub observability: Option<Observability>,
+    /// The Prometheus that the operator queries for the checks of rollouts and watches. Admins of any namespace can read
+    /// its metrics that way. Default: none, and checks block.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
+    pub prometheus: Option<Prometheus>,
     /// Pauses reconciliation: the operator changes no members, pods, volumes or other objects of the cluster. It still
     /// rotates certificates, stamp keys and `ServiceAccount` signing keys. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

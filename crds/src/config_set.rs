@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::publish_request::{NamespaceRef, RequestedBy, Warning};
-use crate::rollout::Delivery;
+use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::validation::byte_limit;
 
@@ -29,6 +29,7 @@ use crate::validation::byte_limit;
     printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason"}"#,
     printcolumn = r#"{"name":"Request","type":"string","jsonPath":".status.request"}"#,
     printcolumn = r#"{"name":"Edited by","type":"string","jsonPath":".spec.edit.requestedBy.username","priority":1}"#,
+    printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 )]
 #[serde(rename_all = "camelCase")]

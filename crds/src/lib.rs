@@ -17,6 +17,7 @@ mod projection;
 mod publish_request;
 mod requests;
 mod rollout;
+mod rollout_status;
 mod schema;
 mod tls;
 mod validation;
@@ -49,9 +50,10 @@ pub use publish_request::{
     RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Undone, Violation, Warning,
 };
 pub use requests::Requests;
-pub use rollout::{
-    Delivery, DeliveryState, Rollout, RolloutStage, RolloutStatus, StageStatus, WorkloadKind, WorkloadRef,
-    WorkloadStatus,
+pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadKind, WorkloadRef};
+pub use rollout_status::{
+    CheckState, CheckStatus, Delivery, DeliveryState, GoodContent, ProjectionProblem, ReadyPods, RolloutStatus, StageStatus,
+    WatchProgress, WorkloadStatus,
 };
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
 pub use validation::validate;
@@ -88,7 +90,10 @@ pub const ROLLOUT_OPT_IN: &str = "confman.io/rollout";
 /// Annotation of a pod template, by which a rollout restarts its workload: log index and digest of the content.
 pub const ROLLOUT_RESTART: &str = "confman.io/config-revision";
 
-/// Condition of a `PublishRequest`, `ConfigSet` or `ConfigNamespace` with rollouts: the workloads run its values.
+/// Annotation of a `ConfigNamespace`: a new value retries its failed rollouts.
+pub const ROLLOUT_RETRY: &str = "confman.io/retry-rollout";
+
+/// Condition of a `PublishRequest`, `ConfigSet` or `ConfigNamespace` with rollouts or a watch: the workloads run its values.
 pub const DELIVERED: &str = "Delivered";
 
 /// Written as that annotation it asks admission for a fresh stamp, in the name of whoever writes it.

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::projection::Projection;
 use crate::publish_request::{RefusedReview, Review};
-use crate::rollout::RolloutStatus;
+use crate::rollout::Watch;
+use crate::rollout_status::{RolloutStatus, WatchProgress};
 use crate::schema;
 use crate::validation::object_name;
 use crate::webhook::Webhook;
@@ -33,6 +34,7 @@ use crate::workflow::{Freeze, HistoryRetention, Schema, Workflow};
     printcolumn = r#"{"name":"Approvers","type":"integer","jsonPath":".spec.workflow.minApprovers"}"#,
     printcolumn = r#"{"name":"Keys","type":"integer","jsonPath":".status.keys"}"#,
     printcolumn = r#"{"name":"Pending","type":"integer","jsonPath":".status.pendingRequests"}"#,
+    printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 )]
 #[serde(rename_all = "camelCase")]
@@ -104,6 +106,11 @@ pub struct ConfigNamespaceSpec {
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["configMapName"]))]
     #[garde(length(max = 16), dive)]
     pub projections: Vec<Projection>,
+    /// Workloads and checks to watch after each publish, for applications that read over HTTP; see
+    /// `docs/guides/rollouts.md`. Default: nothing is watched.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
+    pub watch: Option<Watch>,
 }
 
 fn inherits() -> bool {
@@ -188,7 +195,7 @@ pub struct ConfigNamespaceStatus {
     /// Number of open publish requests, including those submitted over HTTP; capped at 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending_requests: Option<i64>,
-    /// The projections in effect: those of the last spec that the nodes did not reject.
+    /// The projections in effect: those of the last spec that the nodes accepted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub projections: Vec<Projection>,
@@ -196,6 +203,15 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub rollouts: Vec<RolloutStatus>,
+    /// The watch in effect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watch: Option<Watch>,
+    /// The progress of that watch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watch_progress: Option<WatchProgress>,
+    /// The deletion policy that applies to the projections in effect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deletion_policy: Option<DeletionPolicy>,
     /// A change that loosens governance and awaits approval. The previous settings stay in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance: Option<PendingGovernance>,

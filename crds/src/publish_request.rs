@@ -8,7 +8,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::rollout::Delivery;
+use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::validation::{byte_limit, object_name};
 
@@ -31,6 +31,7 @@ use crate::validation::{byte_limit, object_name};
     printcolumn = r#"{"name":"Version","type":"integer","jsonPath":".status.publishedVersion"}"#,
     printcolumn = r#"{"name":"Requested by","type":"string","jsonPath":".spec.requestedBy.username"}"#,
     printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason","priority":1}"#,
+    printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 )]
 #[serde(rename_all = "camelCase")]
@@ -423,7 +424,8 @@ pub struct Violation {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
     /// `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-    /// `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`.
+    /// `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
+    /// `TooManyWarnings`.
     #[schemars(length(max = 64))]
     pub code: String,
     /// The key that is changed.

@@ -1,9 +1,11 @@
-//! Rollouts: the workloads that a projection restarts in stages, and how far a change has come.
+//! The settings of rollouts and watches: which workloads and metrics must stay healthy after a change.
 
 use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Number;
 
+use crate::tls::SecretRef;
 use crate::validation::object_name;
 
 /// Restarts workloads in stages when the projected values change; see `docs/guides/rollouts.md`.
@@ -12,6 +14,69 @@ pub struct Rollout {
     /// The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.
     #[garde(length(min = 1, max = 8), dive)]
     pub stages: Vec<RolloutStage>,
+    /// How long all stages must stay healthy after the last has passed. Default: `10m`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
+    #[garde(length(chars, max = 32))]
+    pub bake: Option<String>,
+}
+
+/// Workloads and checks to watch after each publish, for applications that read over HTTP. Nothing is restarted; see
+/// `docs/guides/rollouts.md`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+pub struct Watch {
+    /// The workloads whose pods must stay healthy: at most 16.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 16), dive)]
+    pub workloads: Vec<WorkloadRef>,
+    /// The metrics that must stay within their thresholds: at most 8.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 8), dive)]
+    pub checks: Vec<Check>,
+    /// How long they must stay healthy after a publish. Default: `10m`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
+    #[garde(length(chars, max = 32))]
+    pub bake: Option<String>,
+    /// How long a pod may stay unready before the watch fails. Default: `10m`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
+    #[garde(length(chars, max = 32))]
+    pub deadline: Option<String>,
+}
+
+/// A metric that must stay within a threshold. Set exactly one of `max` and `min`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+pub struct Check {
+    /// Name of the check, such as `error-rate`.
+    #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"))]
+    #[garde(length(chars, min = 1, max = 63))]
+    pub name: String,
+    /// `PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.
+    #[garde(length(chars, min = 1, max = 1024))]
+    pub query: String,
+    /// The highest value that passes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(skip)]
+    pub max: Option<Number>,
+    /// The lowest value that passes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(skip)]
+    pub min: Option<Number>,
+}
+
+/// The Prometheus that evaluates the checks of rollouts and watches.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+#[serde(rename_all = "camelCase")]
+pub struct Prometheus {
+    /// Base URL of its HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
+    #[schemars(regex(pattern = r"^https?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]*)?$"))]
+    #[garde(length(chars, min = 1, max = 512))]
+    pub url: String,
+    /// Secret with a bearer token in `token`, a CA in `ca.crt`, or both. Default: no token, and the public CAs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
+    pub secret_ref: Option<SecretRef>,
 }
 
 /// Workloads that get a change together, from a `ConfigMap` of their own.
@@ -26,12 +91,17 @@ pub struct RolloutStage {
     /// this `ConfigNamespace`.
     #[garde(length(min = 1, max = 16), dive)]
     pub workloads: Vec<WorkloadRef>,
-    /// How long the restarted pods must run before the stage passes, such as `5m`. Default: `30s`.
+    /// The metrics that must stay within their thresholds from the soak to the end of the bake: at most 8.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 8), dive)]
+    pub checks: Vec<Check>,
+    /// How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time of two
+    /// liveness failures, and at least `2m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
     #[garde(length(chars, max = 32))]
     pub soak: Option<String>,
-    /// How long a workload may be unready without progress before the stage fails. Default: `10m`.
+    /// How long a pod that runs the change may stay unready before the stage fails. Default: `10m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
     #[garde(length(chars, max = 32))]
@@ -71,134 +141,4 @@ pub enum WorkloadKind {
     StatefulSet,
     /// A `DaemonSet`.
     DaemonSet,
-}
-
-/// How far a change has come in one workload.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Delivery {
-    /// Name of the stage.
-    pub stage: String,
-    /// `Deployment`, `StatefulSet` or `DaemonSet`.
-    pub kind: WorkloadKind,
-    /// Name of the workload.
-    pub name: String,
-    /// `Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.
-    pub state: DeliveryState,
-    /// Number of pods that have the change.
-    pub updated: i32,
-    /// Number of pods that the workload should have.
-    pub desired: i32,
-    /// Which pod is stuck and why, or what blocks the workload.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub message: Option<String>,
-}
-
-/// The state of a change in one workload.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum DeliveryState {
-    /// It is not the workload's turn, or something blocks it.
-    Waiting,
-    /// Its pods are being replaced.
-    RollingOut,
-    /// All of its pods have the change, and its stage has not passed yet.
-    Soaking,
-    /// Its stage has passed.
-    Delivered,
-    /// A pod crash-loops, or the deadline has passed.
-    Failed,
-}
-
-/// The progress of one projection's rollout. The operator resumes from it after a restart.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct RolloutStatus {
-    /// The `configMapName` of the projection.
-    pub config_map_name: String,
-    /// Digest of the content that is rolled out.
-    pub digest: String,
-    /// Log index of that content.
-    pub revision: i64,
-    /// Log index at which the rollout was configured. Earlier changes restarted nothing.
-    pub first_revision: i64,
-    /// Log indexes of the newest changes in this rollout. A publish that replaces one of them does not wait.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub changes: Vec<i64>,
-    /// Log indexes of the newest changes that were replaced before they had passed every stage.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub replaced: Vec<i64>,
-    /// Log indexes of the newest changes that left the content as it was.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unprojected: Vec<i64>,
-    /// Why the content cannot be read or written.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub blocked: Option<String>,
-    /// The stages, in order.
-    pub stages: Vec<StageStatus>,
-}
-
-/// The progress of one stage.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct StageStatus {
-    /// Name of the stage.
-    pub name: String,
-    /// Name of its `ConfigMap`.
-    pub config_map_name: String,
-    /// Digest of the content of that `ConfigMap`.
-    pub digest: String,
-    /// Log index of that content.
-    pub revision: i64,
-    /// Log index of the last content that passed this stage.
-    pub delivered_revision: i64,
-    /// Log index of the last earlier content that failed here, until the stage passes again.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failed_revision: Option<i64>,
-    /// Value of the pod template annotation `confman.io/config-revision`, until the stage passes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub restart: Option<String>,
-    /// When all workloads were first ready. The soak counts from here.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub soaking_since: Option<String>,
-    /// Why the stage has failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failure: Option<String>,
-    /// Whether the change is taken to be the cause of that failure.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub change_blamed: bool,
-    /// IDs of the publish requests that are still to be undone for that failure.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub pending_undos: Vec<String>,
-    /// Its workloads.
-    pub workloads: Vec<WorkloadStatus>,
-}
-
-/// The progress of one workload towards the content of its stage.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct WorkloadStatus {
-    /// `Deployment`, `StatefulSet` or `DaemonSet`.
-    pub kind: WorkloadKind,
-    /// Name of the workload.
-    pub name: String,
-    /// `Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.
-    pub state: DeliveryState,
-    /// Number of pods that have the content.
-    pub updated: i32,
-    /// Number of pods that the workload should have.
-    pub desired: i32,
-    /// Which pod is stuck and why, or what blocks the workload.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub message: Option<String>,
-    /// Whether it was healthy before the restart. Only then does its failure undo a change.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub was_healthy: bool,
-    /// Digest of its pod template before the restart.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub template: Option<String>,
-    /// Since when it has been unready without progress. The deadline counts from here.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unready_since: Option<String>,
-    /// Why the API server denies its restart.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub denial: Option<String>,
 }

@@ -1,6 +1,6 @@
 //! The Kubernetes operator of Confman: it carries intent into the nodes and the nodes' verdict into status.
 //!
-//! It holds no business rule. A controller is observe → plan (pure) → execute → status.
+//! The nodes decide what is published; the operator decides how it reaches pods. A controller is observe → plan (pure) → execute → status.
 
 pub mod admission;
 pub mod certificates;
@@ -10,6 +10,7 @@ pub mod controllers;
 pub mod error;
 pub mod names;
 pub mod node_client;
+mod rollout_phase;
 pub mod runtime;
 mod secret;
 pub mod signing_api;

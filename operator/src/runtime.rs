@@ -11,6 +11,7 @@ pub mod guards;
 pub(crate) mod kube_config;
 pub mod lease;
 pub mod patch;
+pub(crate) mod prometheus;
 pub mod rate_limit;
 pub mod reach;
 pub mod request_queue;

@@ -36,6 +36,9 @@ spec:
     - jsonPath: .status.pendingRequests
       name: Pending
       type: integer
+    - jsonPath: .status.conditions[?(@.type=="Delivered")].reason
+      name: Delivery
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -203,11 +206,47 @@ spec:
                         restarted.
                       nullable: true
                       properties:
+                        bake:
+                          description: 'How long all stages must stay healthy after the last has passed. Default: `10m`.'
+                          maxLength: 32
+                          nullable: true
+                          pattern: ^([0-9]+[dhms])+$
+                          type: string
                         stages:
                           description: 'The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.'
                           items:
                             description: Workloads that get a change together, from a `ConfigMap` of their own.
                             properties:
+                              checks:
+                                description: 'The metrics that must stay within their thresholds from the soak to the end of the bake: at most 8.'
+                                items:
+                                  description: A metric that must stay within a threshold. Set exactly one of `max` and `min`.
+                                  properties:
+                                    max:
+                                      description: The highest value that passes.
+                                      nullable: true
+                                      type: number
+                                    min:
+                                      description: The lowest value that passes.
+                                      nullable: true
+                                      type: number
+                                    name:
+                                      description: Name of the check, such as `error-rate`.
+                                      maxLength: 63
+                                      minLength: 1
+                                      pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                                      type: string
+                                    query:
+                                      description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                                      maxLength: 1024
+                                      minLength: 1
+                                      type: string
+                                  required:
+                                  - name
+                                  - query
+                                  type: object
+                                maxItems: 8
+                                type: array
                               configMapName:
                                 description: |-
                                   The `ConfigMap` that these workloads use. Default: the projection's `configMapName` for the last stage, and
@@ -218,7 +257,7 @@ spec:
                                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                                 type: string
                               deadline:
-                                description: 'How long a workload may be unready without progress before the stage fails. Default: `10m`.'
+                                description: 'How long a pod that runs the change may stay unready before the stage fails. Default: `10m`.'
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -230,7 +269,9 @@ spec:
                                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                                 type: string
                               soak:
-                                description: 'How long the restarted pods must run before the stage passes, such as `5m`. Default: `30s`.'
+                                description: |-
+                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time of two
+                                  liveness failures, and at least `2m`.
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -391,6 +432,79 @@ spec:
                 x-kubernetes-validations:
                 - message: give exactly one of inline, ref and configMapRef
                   rule: '[has(self.inline), has(self.ref), has(self.configMapRef)].filter(given, given).size() == 1'
+              watch:
+                description: |-
+                  Workloads and checks to watch after each publish, for applications that read over HTTP; see
+                  `docs/guides/rollouts.md`. Default: nothing is watched.
+                nullable: true
+                properties:
+                  bake:
+                    description: 'How long they must stay healthy after a publish. Default: `10m`.'
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
+                  checks:
+                    description: 'The metrics that must stay within their thresholds: at most 8.'
+                    items:
+                      description: A metric that must stay within a threshold. Set exactly one of `max` and `min`.
+                      properties:
+                        max:
+                          description: The highest value that passes.
+                          nullable: true
+                          type: number
+                        min:
+                          description: The lowest value that passes.
+                          nullable: true
+                          type: number
+                        name:
+                          description: Name of the check, such as `error-rate`.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                          type: string
+                        query:
+                          description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                          maxLength: 1024
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      - query
+                      type: object
+                    maxItems: 8
+                    type: array
+                  deadline:
+                    description: 'How long a pod may stay unready before the watch fails. Default: `10m`.'
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
+                  workloads:
+                    description: 'The workloads whose pods must stay healthy: at most 16.'
+                    items:
+                      description: A workload in the same Kubernetes namespace.
+                      properties:
+                        kind:
+                          description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                          enum:
+                          - Deployment
+                          - StatefulSet
+                          - DaemonSet
+                          type: string
+                        name:
+                          description: Name of the workload.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                      required:
+                      - kind
+                      - name
+                      type: object
+                    maxItems: 16
+                    type: array
+                type: object
               webhooks:
                 description: 'Webhooks that receive the namespace''s events: at most 16.'
                 items:
@@ -616,6 +730,15 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              deletionPolicy:
+                description: |-
+                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
+                  config namespace if it is empty. Published values are never deleted. Default: `Retain`.
+                enum:
+                - Retain
+                - Delete
+                nullable: true
+                type: string
               governance:
                 description: A change that loosens governance and awaits approval. The previous settings stay in effect.
                 nullable: true
@@ -676,7 +799,7 @@ spec:
                 nullable: true
                 type: integer
               projections:
-                description: 'The projections in effect: those of the last spec that the nodes did not reject.'
+                description: 'The projections in effect: those of the last spec that the nodes accepted.'
                 items:
                   description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
@@ -724,11 +847,47 @@ spec:
                         restarted.
                       nullable: true
                       properties:
+                        bake:
+                          description: 'How long all stages must stay healthy after the last has passed. Default: `10m`.'
+                          maxLength: 32
+                          nullable: true
+                          pattern: ^([0-9]+[dhms])+$
+                          type: string
                         stages:
                           description: 'The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.'
                           items:
                             description: Workloads that get a change together, from a `ConfigMap` of their own.
                             properties:
+                              checks:
+                                description: 'The metrics that must stay within their thresholds from the soak to the end of the bake: at most 8.'
+                                items:
+                                  description: A metric that must stay within a threshold. Set exactly one of `max` and `min`.
+                                  properties:
+                                    max:
+                                      description: The highest value that passes.
+                                      nullable: true
+                                      type: number
+                                    min:
+                                      description: The lowest value that passes.
+                                      nullable: true
+                                      type: number
+                                    name:
+                                      description: Name of the check, such as `error-rate`.
+                                      maxLength: 63
+                                      minLength: 1
+                                      pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                                      type: string
+                                    query:
+                                      description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                                      maxLength: 1024
+                                      minLength: 1
+                                      type: string
+                                  required:
+                                  - name
+                                  - query
+                                  type: object
+                                maxItems: 8
+                                type: array
                               configMapName:
                                 description: |-
                                   The `ConfigMap` that these workloads use. Default: the projection's `configMapName` for the last stage, and
@@ -739,7 +898,7 @@ spec:
                                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                                 type: string
                               deadline:
-                                description: 'How long a workload may be unready without progress before the stage fails. Default: `10m`.'
+                                description: 'How long a pod that runs the change may stay unready before the stage fails. Default: `10m`.'
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -751,7 +910,9 @@ spec:
                                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                                 type: string
                               soak:
-                                description: 'How long the restarted pods must run before the stage passes, such as `5m`. Default: `30s`.'
+                                description: |-
+                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time of two
+                                  liveness failures, and at least `2m`.
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -945,8 +1106,12 @@ spec:
               rollouts:
                 description: The progress of each projection that has a `rollout`.
                 items:
-                  description: The progress of one projection's rollout. The operator resumes from it after a restart.
+                  description: The progress of one projection's rollout.
                   properties:
+                    bakingSince:
+                      description: Since when all stages have had the content and been healthy. The bake counts from here.
+                      nullable: true
+                      type: string
                     blocked:
                       description: Why the content cannot be read or written.
                       nullable: true
@@ -967,12 +1132,55 @@ spec:
                       description: Log index at which the rollout was configured. Earlier changes restarted nothing.
                       format: int64
                       type: integer
-                    replaced:
-                      description: Log indexes of the newest changes that were replaced before they had passed every stage.
+                    lastGood:
+                      description: The last content that finished its bake. A failed stage returns to it.
+                      nullable: true
+                      properties:
+                        digest:
+                          description: Its digest; empty if an earlier release did not keep it.
+                          type: string
+                        revision:
+                          description: Its log index.
+                          format: int64
+                          type: integer
+                      required:
+                      - digest
+                      - revision
+                      type: object
+                    partlyWithheld:
+                      description: Log indexes of the newest changes of both secrets and other keys.
                       items:
                         format: int64
                         type: integer
                       type: array
+                    problem:
+                      description: What is wrong with the `ConfigMap`s. The `Projected` condition repeats it.
+                      nullable: true
+                      properties:
+                        message:
+                          description: Its message.
+                          type: string
+                        reason:
+                          description: The reason of the `Projected` condition.
+                          type: string
+                      required:
+                      - message
+                      - reason
+                      type: object
+                    replaced:
+                      description: Log indexes of the newest changes that were replaced before their rollout had finished.
+                      items:
+                        format: int64
+                        type: integer
+                      type: array
+                    retries:
+                      description: How often stages returned from this content to the last good one.
+                      format: int32
+                      type: integer
+                    retryAnnotation:
+                      description: The last value of the annotation `confman.io/retry-rollout` that was acted on.
+                      nullable: true
+                      type: string
                     revision:
                       description: Log index of that content.
                       format: int64
@@ -982,9 +1190,71 @@ spec:
                       items:
                         description: The progress of one stage.
                         properties:
+                          blocked:
+                            description: Which check blocks it, and why.
+                            nullable: true
+                            type: string
                           changeBlamed:
                             description: Whether the change is taken to be the cause of that failure.
                             type: boolean
+                          checks:
+                            description: Its checks, while a change is watched.
+                            items:
+                              description: The last result of a check.
+                              properties:
+                                breaches:
+                                  description: Consecutive breaches.
+                                  format: int32
+                                  type: integer
+                                checkedAt:
+                                  description: When it was last evaluated.
+                                  nullable: true
+                                  type: string
+                                error:
+                                  description: Why Prometheus gave no result.
+                                  nullable: true
+                                  type: string
+                                failedBefore:
+                                  description: Whether it breached in the minute before the change. Then it undoes nothing.
+                                  nullable: true
+                                  type: boolean
+                                name:
+                                  description: Name of the check.
+                                  type: string
+                                query:
+                                  description: Its `PromQL`.
+                                  type: string
+                                since:
+                                  description: Since when it has been in this state.
+                                  nullable: true
+                                  type: string
+                                state:
+                                  description: '`Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
+                                  enum:
+                                  - Pending
+                                  - Passing
+                                  - Breaching
+                                  - NoData
+                                  - Error
+                                  type: string
+                                threshold:
+                                  description: Its threshold, such as `max 0.05`.
+                                  type: string
+                                totalBreaches:
+                                  description: All breaches since the change.
+                                  format: int32
+                                  type: integer
+                                value:
+                                  description: The value that was nearest to the threshold, or furthest beyond it.
+                                  nullable: true
+                                  type: string
+                              required:
+                              - name
+                              - query
+                              - state
+                              - threshold
+                              type: object
+                            type: array
                           configMapName:
                             description: Name of its `ConfigMap`.
                             type: string
@@ -996,7 +1266,7 @@ spec:
                             description: Digest of the content of that `ConfigMap`.
                             type: string
                           failedRevision:
-                            description: Log index of the last earlier content that failed here, until the stage passes again.
+                            description: Log index of the content that was blamed for a failure here, until a rollout finishes.
                             format: int64
                             nullable: true
                             type: integer
@@ -1021,20 +1291,39 @@ spec:
                             format: int64
                             type: integer
                           soakingSince:
-                            description: When all workloads were first ready. The soak counts from here.
+                            description: Since when it has been healthy without a break. The soak counts from here.
                             nullable: true
                             type: string
+                          startedAt:
+                            description: When it got its content. Checks compare with the minute before.
+                            nullable: true
+                            type: string
+                          untested:
+                            description: Whether it passed without running a pod.
+                            type: boolean
                           workloads:
                             description: Its workloads.
                             items:
                               description: The progress of one workload towards the content of its stage.
                               properties:
+                                crashLoop:
+                                  description: Which pod crash-loops, while no change is watched.
+                                  nullable: true
+                                  type: string
                                 denial:
                                   description: Why the API server denies its restart.
                                   nullable: true
                                   type: string
                                 desired:
                                   description: Number of pods that the workload should have.
+                                  format: int32
+                                  type: integer
+                                interruptedAt:
+                                  description: When the last of those interruptions began.
+                                  nullable: true
+                                  type: string
+                                interruptions:
+                                  description: How often a pod restarted or lost readiness since all were first ready.
                                   format: int32
                                   type: integer
                                 kind:
@@ -1051,6 +1340,20 @@ spec:
                                 name:
                                   description: Name of the workload.
                                   type: string
+                                readyPods:
+                                  description: The pods that were last seen ready together.
+                                  nullable: true
+                                  properties:
+                                    changedAt:
+                                      description: When one of them last became ready or had a container exit.
+                                      type: string
+                                    createdAt:
+                                      description: When the newest of them was created.
+                                      type: string
+                                  required:
+                                  - changedAt
+                                  - createdAt
+                                  type: object
                                 state:
                                   description: '`Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                                   enum:
@@ -1065,13 +1368,16 @@ spec:
                                   nullable: true
                                   type: string
                                 unreadySince:
-                                  description: Since when it has been unready without progress. The deadline counts from here.
+                                  description: Since when it has been unready without progress.
                                   nullable: true
                                   type: string
                                 updated:
                                   description: Number of pods that have the content.
                                   format: int32
                                   type: integer
+                                wasDown:
+                                  description: Whether none of its pods was healthy before the restart. Then it has no good content to return to.
+                                  type: boolean
                                 wasHealthy:
                                   description: Whether it was healthy before the restart. Only then does its failure undo a change.
                                   type: boolean
@@ -1098,6 +1404,12 @@ spec:
                         format: int64
                         type: integer
                       type: array
+                    withheld:
+                      description: Log indexes of the newest changes of secrets only, which no `ConfigMap` holds.
+                      items:
+                        format: int64
+                        type: integer
+                      type: array
                   required:
                   - configMapName
                   - digest
@@ -1114,6 +1426,283 @@ spec:
                 maxLength: 71
                 nullable: true
                 type: string
+              watch:
+                description: The watch in effect.
+                nullable: true
+                properties:
+                  bake:
+                    description: 'How long they must stay healthy after a publish. Default: `10m`.'
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
+                  checks:
+                    description: 'The metrics that must stay within their thresholds: at most 8.'
+                    items:
+                      description: A metric that must stay within a threshold. Set exactly one of `max` and `min`.
+                      properties:
+                        max:
+                          description: The highest value that passes.
+                          nullable: true
+                          type: number
+                        min:
+                          description: The lowest value that passes.
+                          nullable: true
+                          type: number
+                        name:
+                          description: Name of the check, such as `error-rate`.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                          type: string
+                        query:
+                          description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                          maxLength: 1024
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      - query
+                      type: object
+                    maxItems: 8
+                    type: array
+                  deadline:
+                    description: 'How long a pod may stay unready before the watch fails. Default: `10m`.'
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
+                  workloads:
+                    description: 'The workloads whose pods must stay healthy: at most 16.'
+                    items:
+                      description: A workload in the same Kubernetes namespace.
+                      properties:
+                        kind:
+                          description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                          enum:
+                          - Deployment
+                          - StatefulSet
+                          - DaemonSet
+                          type: string
+                        name:
+                          description: Name of the workload.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                      required:
+                      - kind
+                      - name
+                      type: object
+                    maxItems: 16
+                    type: array
+                type: object
+              watchProgress:
+                description: The progress of that watch.
+                nullable: true
+                properties:
+                  blocked:
+                    description: Which check blocks it, and why.
+                    nullable: true
+                    type: string
+                  changeBlamed:
+                    description: Whether a change is taken to be the cause of that failure.
+                    type: boolean
+                  checks:
+                    description: Its checks, while a change is watched.
+                    items:
+                      description: The last result of a check.
+                      properties:
+                        breaches:
+                          description: Consecutive breaches.
+                          format: int32
+                          type: integer
+                        checkedAt:
+                          description: When it was last evaluated.
+                          nullable: true
+                          type: string
+                        error:
+                          description: Why Prometheus gave no result.
+                          nullable: true
+                          type: string
+                        failedBefore:
+                          description: Whether it breached in the minute before the change. Then it undoes nothing.
+                          nullable: true
+                          type: boolean
+                        name:
+                          description: Name of the check.
+                          type: string
+                        query:
+                          description: Its `PromQL`.
+                          type: string
+                        since:
+                          description: Since when it has been in this state.
+                          nullable: true
+                          type: string
+                        state:
+                          description: '`Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
+                          enum:
+                          - Pending
+                          - Passing
+                          - Breaching
+                          - NoData
+                          - Error
+                          type: string
+                        threshold:
+                          description: Its threshold, such as `max 0.05`.
+                          type: string
+                        totalBreaches:
+                          description: All breaches since the change.
+                          format: int32
+                          type: integer
+                        value:
+                          description: The value that was nearest to the threshold, or furthest beyond it.
+                          nullable: true
+                          type: string
+                      required:
+                      - name
+                      - query
+                      - state
+                      - threshold
+                      type: object
+                    type: array
+                  clusterId:
+                    description: ID of the cluster whose log the indexes refer to.
+                    type: string
+                  deliveredRevision:
+                    description: Log index of the newest change that finished its bake.
+                    format: int64
+                    type: integer
+                  failure:
+                    description: Why the watch has failed.
+                    nullable: true
+                    type: string
+                  firstRevision:
+                    description: Log index at which the watch was configured. Earlier changes were not watched.
+                    format: int64
+                    type: integer
+                  healthySince:
+                    description: Since when everything has been healthy without a break.
+                    nullable: true
+                    type: string
+                  pendingUndos:
+                    description: IDs of the publish requests that are still to be undone for that failure.
+                    items:
+                      type: string
+                    type: array
+                  replaced:
+                    description: Log indexes of the newest changes that were replaced during their bake.
+                    items:
+                      format: int64
+                      type: integer
+                    type: array
+                  revision:
+                    description: Log index of the newest change or undo.
+                    format: int64
+                    type: integer
+                  startedAt:
+                    description: When the first of the suspected changes was published. Checks compare with the minute before.
+                    nullable: true
+                    type: string
+                  suspectsAfter:
+                    description: A failure is blamed on the changes after this log index.
+                    format: int64
+                    type: integer
+                  workloads:
+                    description: Its workloads.
+                    items:
+                      description: The progress of one workload towards the content of its stage.
+                      properties:
+                        crashLoop:
+                          description: Which pod crash-loops, while no change is watched.
+                          nullable: true
+                          type: string
+                        denial:
+                          description: Why the API server denies its restart.
+                          nullable: true
+                          type: string
+                        desired:
+                          description: Number of pods that the workload should have.
+                          format: int32
+                          type: integer
+                        interruptedAt:
+                          description: When the last of those interruptions began.
+                          nullable: true
+                          type: string
+                        interruptions:
+                          description: How often a pod restarted or lost readiness since all were first ready.
+                          format: int32
+                          type: integer
+                        kind:
+                          description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                          enum:
+                          - Deployment
+                          - StatefulSet
+                          - DaemonSet
+                          type: string
+                        message:
+                          description: Which pod is stuck and why, or what blocks the workload.
+                          nullable: true
+                          type: string
+                        name:
+                          description: Name of the workload.
+                          type: string
+                        readyPods:
+                          description: The pods that were last seen ready together.
+                          nullable: true
+                          properties:
+                            changedAt:
+                              description: When one of them last became ready or had a container exit.
+                              type: string
+                            createdAt:
+                              description: When the newest of them was created.
+                              type: string
+                          required:
+                          - changedAt
+                          - createdAt
+                          type: object
+                        state:
+                          description: '`Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                          enum:
+                          - Waiting
+                          - RollingOut
+                          - Soaking
+                          - Delivered
+                          - Failed
+                          type: string
+                        template:
+                          description: Digest of its pod template before the restart.
+                          nullable: true
+                          type: string
+                        unreadySince:
+                          description: Since when it has been unready without progress.
+                          nullable: true
+                          type: string
+                        updated:
+                          description: Number of pods that have the content.
+                          format: int32
+                          type: integer
+                        wasDown:
+                          description: Whether none of its pods was healthy before the restart. Then it has no good content to return to.
+                          type: boolean
+                        wasHealthy:
+                          description: Whether it was healthy before the restart. Only then does its failure undo a change.
+                          type: boolean
+                      required:
+                      - desired
+                      - kind
+                      - name
+                      - state
+                      - updated
+                      type: object
+                    type: array
+                required:
+                - clusterId
+                - deliveredRevision
+                - firstRevision
+                - revision
+                - suspectsAfter
+                type: object
             type: object
         required:
         - spec

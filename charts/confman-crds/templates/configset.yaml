@@ -34,6 +34,9 @@ spec:
       name: Edited by
       priority: 1
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Delivered")].reason
+      name: Delivery
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -338,7 +341,8 @@ spec:
                     code:
                       description: |-
                         `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-                        `SecretInDescendant`, `OverriddenByFinal` or `TooManyWarnings`.
+                        `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
+                        `TooManyWarnings`.
                       maxLength: 64
                       type: string
                     key:

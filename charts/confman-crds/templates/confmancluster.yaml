@@ -1453,6 +1453,33 @@ spec:
                     maxItems: 8
                     type: array
                 type: object
+              prometheus:
+                description: |-
+                  The Prometheus that the operator queries for the checks of rollouts and watches. Admins of any namespace can read
+                  its metrics that way. Default: none, and checks block.
+                nullable: true
+                properties:
+                  secretRef:
+                    description: 'Secret with a bearer token in `token`, a CA in `ca.crt`, or both. Default: no token, and the public CAs.'
+                    nullable: true
+                    properties:
+                      name:
+                        description: Name of the Secret, in the same Kubernetes namespace.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  url:
+                    description: Base URL of its HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
+                    maxLength: 512
+                    minLength: 1
+                    pattern: ^https?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]*)?$
+                    type: string
+                required:
+                - url
+                type: object
               raft:
                 description: Raft snapshots, log retention and election timing.
                 nullable: true

@@ -14,12 +14,12 @@ use crate::verdict::{self, Look, changed_nothing};
 /// Refuses a request whose delivery nobody would report.
 pub(crate) async fn check_rollout(connection: &Connection, request: &PublishRequest) -> Result<(), Failure> {
     let name = &request.spec.namespace_ref.name;
-    let projections = connection.config_namespace(name).await?.spec.projections;
-    if projections.iter().any(|projection| projection.rollout.is_some()) {
+    let spec = connection.config_namespace(name).await?.spec;
+    if spec.watch.is_some() || spec.projections.iter().any(|projection| projection.rollout.is_some()) {
         return Ok(());
     }
     Err(Kind::Usage.because(format!(
-        "--wait=delivered: ConfigNamespace {name} has no spec.projections[].rollout, so no workload reports a delivery; nothing \
+        "--wait=delivered: ConfigNamespace {name} has no spec.projections[].rollout or spec.watch, so no workload reports a delivery; nothing \
          was submitted.\nUse --wait to wait until it is published"
     )))
 }
@@ -49,7 +49,7 @@ pub(crate) fn look(object: &PublishRequest) -> Look {
     let (name, reason, message) = (object.name_any(), delivered.reason.as_str(), &delivered.message);
     match reason {
         _ if delivered.status == "True" => ControlFlow::Break(Ok(format!("{published}\n{name}: {message}"))),
-        "RolloutFailed" | "RolloutBlocked" | "Undone" | "Replaced" => {
+        "RolloutFailed" | "RolloutBlocked" | "Undone" | "Replaced" | "NotProjected" | "CrashLooping" => {
             ControlFlow::Break(Err(Kind::Refused.because(format!("{published}\n{reason}: {message}"))))
         }
         _ if status.delivery.is_empty() => ControlFlow::Continue(format!("{reason}: {message}")),
@@ -121,6 +121,8 @@ mod tests {
         assert!(matches!(retry("RolloutFailed"), ControlFlow::Break(Err(_))));
         for failed in [
             (DELIVERED, "False", "Replaced"),
+            (DELIVERED, "False", "NotProjected"),
+            (DELIVERED, "False", "CrashLooping"),
             (DELIVERED, "False", "RolloutFailed"),
             (DELIVERED, "False", "RolloutBlocked"),
             ("Stalled", "True", "Undone"),

@@ -20,9 +20,13 @@ pub(super) async fn on_write(admission: &Admission, request: &Request<'_>) -> An
         .cluster(&request.namespace, &new.spec.cluster_ref)
         .await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
+    // The digest leaves plain stages out, so only a new stamp tells who changed them.
+    let safeguards =
+        |of: &ConfigNamespace| translate::rollout::safeguards(&of.spec.projections, of.spec.watch.as_ref());
+    let with_same_safeguards = old.as_ref().filter(|old| safeguards(old) == safeguards(&new));
     let written = Written {
         new: &new.metadata,
-        old: old.as_ref().map(|old| &old.metadata),
+        old: with_same_safeguards.map(|old| &old.metadata),
         in_force: status.and_then(|status| {
             status
                 .signed_governance_stamp

@@ -130,6 +130,7 @@ mod tests {
         let metrics = crate::telemetry::metrics::Metrics::default();
         metrics.reconciled(Kind::ConfmanCluster, false, Duration::ZERO);
         metrics.objects(Kind::ConfmanCluster, &[]);
+        metrics.rollouts(&[]);
         let admission = Metrics::default();
         admission.reviewed(&Ok(Vec::new()), Duration::ZERO);
         admission.signed(&Ok(()), Duration::ZERO);
@@ -161,7 +162,16 @@ mod tests {
         for name in named {
             assert!(exposition.contains(name), "{name} is no metric:\n{exposition}");
         }
-        for label in [r#"result="Failed""#, r#"state="Stalled""#] {
+        let runbook = include_str!("../../../docs/operations/monitoring.md");
+        for name in runbook.split('`').filter(|word| word.starts_with("confman_operator_")) {
+            assert!(exposition.contains(name), "{name} is no metric:\n{exposition}");
+        }
+        for label in [
+            r#"result="Failed""#,
+            r#"state="Stalled""#,
+            r#"state="Failed""#,
+            r#"state="Blocked""#,
+        ] {
             assert!(
                 rules.contains(label) && exposition.contains(label),
                 "{label}:\n{exposition}"

@@ -9,7 +9,7 @@ use futures::channel::mpsc;
 use kube::{Client, Config};
 use tokio_util::sync::CancellationToken;
 
-use crate::controllers::{cluster, config_set, namespace, request};
+use crate::controllers::{cluster, config_set, namespace, request, rollout};
 use crate::runtime::args::RunConfig;
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::context::{Context, calling_client};
@@ -113,6 +113,9 @@ async fn controllers(watching: Client, mut context: Context, stop: CancellationT
     let requests = request::controller(&watching, &context).reconcile_on(request_bell);
     let (ring_sets, set_bell) = mpsc::unbounded();
     let sets = config_set::controller(&watching, &context).reconcile_on(set_bell);
+    let (trigger_rollouts, rollout_triggers) = mpsc::unbounded();
+    let rollouts = rollout::controller(&watching, &context).reconcile_on(rollout_triggers);
+    let rollouts_seen = rollouts.store();
     context.known = Stores {
         clusters: clusters.store(),
         namespaces: namespaces.store(),
@@ -125,6 +128,7 @@ async fn controllers(watching: Client, mut context: Context, stop: CancellationT
         namespaces: ring_namespaces,
         requests: ring_requests.clone(),
         sets: ring_sets,
+        rollouts: trigger_rollouts,
     };
     let all = async {
         tokio::join!(
@@ -137,6 +141,7 @@ async fn controllers(watching: Client, mut context: Context, stop: CancellationT
             sweep::run(context.clone(), stop.clone()).boxed(),
             cluster::control(clusters, context.clone(), stop.clone()).boxed(),
             namespace::control(namespaces, &watching, context.clone(), stop.clone()).boxed(),
+            rollout::control(rollouts, context.clone(), stop.clone()).boxed(),
             config_set::control(sets, &watching, context.clone(), stop.clone()).boxed(),
             request::control(requests, &watching, context.clone(), stop.clone()).boxed(),
         )
@@ -144,7 +149,8 @@ async fn controllers(watching: Client, mut context: Context, stop: CancellationT
     // A controller that is stopped before it has its first list waits for that list for ever.
     let stopped_early = async {
         stop.cancelled().await;
-        context.known.is_complete().now_or_never().is_none()
+        let is_listed = rollouts_seen.wait_until_ready().now_or_never().is_some();
+        !is_listed || context.known.is_complete().now_or_never().is_none()
     };
     tokio::select! {
         _ = all => {}

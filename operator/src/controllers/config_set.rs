@@ -50,9 +50,10 @@ pub async fn control(
     };
     let (sets, backoffs) = (controller.store(), context.backoffs.clone());
     let waiting = move |namespace: ConfigNamespace| {
+        let is_crash_looping = delivery::crash_looping(&namespace).is_some();
         watches::references(&sets.state_filter(|set| {
             set.is_for(namespace.metadata.namespace.as_ref(), &namespace.name_any())
-                && (set.status.is_delivering || backoffs.count(&set.uid().unwrap_or_default()) > 0)
+                && (set.status.is_delivering || is_crash_looping || backoffs.count(&set.uid().unwrap_or_default()) > 0)
         }))
     };
     // Either of two that list one key reports it.
@@ -100,7 +101,13 @@ async fn reconcile_one(seen: &ConfigSetSummary, context: &Context) -> Result<boo
         observed.set.status.as_ref(),
         status::status(&observed, &plan, published, &conditions::now()),
     );
-    delivery::add_to_set(&mut new, (&observed.set, observed.current.as_ref()), context).await?;
+    delivery::add_to_set(
+        &mut new,
+        (&observed.set, observed.current.as_ref()),
+        courier.as_ref(),
+        context,
+    )
+    .await?;
     let api = context.api::<ConfigSetSummary>(&seen.namespace().unwrap_or_default());
     patch::status(&api, seen, old, &new).await?;
     if let Some(happened) = status::event(old, &new) {

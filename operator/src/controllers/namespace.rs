@@ -83,14 +83,19 @@ async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Resul
     if let Err(error) = &result {
         context.tell_failure(object.as_ref(), error).await;
     }
-    Ok(match result? {
-        Next::Again => Action::requeue(context.backoffs.failed(&uid)),
-        Next::Soon => Action::requeue(context.backoffs.waits_for_people(&uid)),
-        Next::Later(action) => {
+    let (next, freeze_changes) = result?;
+    let delay = match next {
+        Next::Again => context.backoffs.failed(&uid),
+        Next::Soon => context.backoffs.waits_for_people(&uid),
+        Next::Later(delay) => {
             context.backoffs.succeeded(&uid);
-            action
+            let Some(delay) = delay else {
+                return Ok(Action::await_change());
+            };
+            delay
         }
-    })
+    };
+    Ok(Action::requeue(freeze_changes.map_or(delay, |at| at.min(delay))))
 }
 
 /// When the object is looked at again.
@@ -99,11 +104,12 @@ enum Next {
     Again,
     /// While somebody mends what it lacks, which costs the cluster nothing to look at.
     Soon,
-    /// As the action says.
-    Later(Action),
+    /// When something changes, or else after this delay.
+    Later(Option<Duration>),
 }
 
-async fn reconcile_one(object: &ConfigNamespace, context: &Context) -> Result<Next, Error> {
+/// Also gives the delay until a freeze begins or ends, which holds whatever else the object waits for.
+async fn reconcile_one(object: &ConfigNamespace, context: &Context) -> Result<(Next, Option<Duration>), Error> {
     let (observed, courier) = observe::observe(object, context).await?;
     let mut plan = plan::plan(&observed);
     let (done, unsigned) = match execute::execute(&plan, &observed, courier.as_ref(), context).await {
@@ -123,7 +129,7 @@ async fn reconcile_one(object: &ConfigNamespace, context: &Context) -> Result<Ne
     };
     let standing = mirror.standing.as_ref().filter(|_| !mirror.is_adopting);
     let next_freeze_change = standing.and_then(|standing| freeze::next_change(standing, jiff::Timestamp::now()));
-    let mut again = AGAIN.min(next_freeze_change.unwrap_or(AGAIN));
+    let mut again = AGAIN;
     if let Some(status) = status::status(&observed, &plan, &done, &mirror, &crate::runtime::conditions::now()) {
         if status::differs_in_counts_only(&observed, &status) && !context.counts.take(Instant::now()) {
             again = again.min(COUNT_AGAIN);
@@ -137,23 +143,18 @@ async fn reconcile_one(object: &ConfigNamespace, context: &Context) -> Result<Ne
     if let Some(error) = failed {
         return Err(error);
     }
-    if let Some(soon) = mirror.projected.again {
-        return Ok(Next::Later(Action::requeue(soon.min(again))));
-    }
     let is_waiting = matches!(
         (&plan, &done),
         (Plan::Wait(..) | Plan::Stall(..), _) | (_, Done::Refused(..) | Done::Pending(_))
     );
-    if is_waiting {
-        return Ok(Next::Again);
-    }
-    if mirror.lacks_something() {
-        return Ok(Next::Soon);
-    }
-    Ok(Next::Later(match plan {
-        Plan::Nothing => Action::await_change(),
-        Plan::Stall(..) | Plan::Wait(..) | Plan::UpToDate(_) | Plan::Declare(..) => Action::requeue(again),
-    }))
+    let next = if is_waiting {
+        Next::Again
+    } else if mirror.lacks_something() {
+        Next::Soon
+    } else {
+        Next::Later((plan != Plan::Nothing).then_some(again))
+    };
+    Ok((next, next_freeze_change))
 }
 
 /// What an Event says of it. Whoever asked for other governance is named, as the cluster has verified that it was them. Nobody knows who has

@@ -29,6 +29,7 @@ use crate::runtime::caches::revisions::Change;
 use crate::runtime::context::Context;
 use crate::runtime::{conditions, reach, watches};
 use crate::telemetry::metrics::Kind;
+use crate::uid_map::Forget as _;
 
 const CONCURRENCY: u16 = 16;
 
@@ -48,19 +49,28 @@ pub async fn control(
     context: Arc<Context>,
     stop: CancellationToken,
 ) {
-    let (known, news) = (controller.store(), context.news.clone());
+    let (known, news, settled) = (controller.store(), context.news.clone(), context.settled.clone());
     // A namespace that is declared, or declared anew, wakes what waits for it. Any change wakes what its rollouts deliver.
     let of_namespace = move |config_namespace: ConfigNamespace| {
         let change = news.record(&config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
-        let waits = move |seen: &RequestSummary| {
+        let crash_looping = delivery::crash_looping(&config_namespace).unwrap_or_default();
+        let waits = |seen: &RequestSummary| {
+            let has_crashed = seen
+                .status
+                .recorded
+                .iter()
+                .any(|step| crash_looping.contains(&step.index));
+            if has_crashed {
+                settled.known.forget(&seen.uid().unwrap_or_default());
+            }
             let is_affected = match change {
                 Change::None => false,
                 Change::Declaration => !seen.is_final(),
                 // A restored cluster may have lost requests that were already decided.
                 Change::Cluster => true,
             };
-            (seen.status.is_delivering || is_affected)
+            (seen.status.is_delivering || is_affected || has_crashed)
                 && seen.namespace() == namespace
                 && seen.spec.namespace_ref.name == name
         };

@@ -87,9 +87,55 @@ pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
         .any(|condition| condition.type_ == type_ && condition.status == "True")
 }
 
-/// Whether no rollout changes a `Delivered` condition with this reason any more.
-pub(crate) fn is_final_delivery(reason: &str) -> bool {
-    matches!(reason, "Delivered" | "Undone" | "Replaced")
+/// The reason of a `Delivered` condition. Where several apply, the later one is reported.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::EnumString, strum::IntoStaticStr, strum::VariantArray,
+)]
+pub(crate) enum DeliveryReason {
+    /// The change has only secrets, which no `ConfigMap` holds.
+    NotProjected,
+    Delivered,
+    /// The change also has secrets.
+    PartlyProjected,
+    /// A stage ran no pod.
+    Untested,
+    /// Pods began to crash-loop after the bake.
+    CrashLooping,
+    Queued,
+    Baking,
+    Soaking,
+    RollingOut,
+    RolloutBlocked,
+    RolloutFailed,
+    Replaced,
+    Undone,
+}
+
+impl DeliveryReason {
+    /// That of `condition`, if it is a `Delivered`.
+    pub(crate) fn of(condition: &Condition) -> Option<Self> {
+        condition.reason.parse().ok().filter(|_| condition.type_ == DELIVERED)
+    }
+
+    /// Whether the condition is `True`.
+    pub(crate) fn is_delivered(self) -> bool {
+        matches!(self, Self::Delivered | Self::PartlyProjected | Self::Untested)
+    }
+
+    /// Whether no later rollout changes it.
+    pub(crate) fn is_final(self) -> bool {
+        self.is_delivered() || matches!(self, Self::NotProjected | Self::Replaced | Self::Undone)
+    }
+
+    pub(crate) fn is_in_progress(self) -> bool {
+        matches!(self, Self::Queued | Self::Baking | Self::Soaking | Self::RollingOut)
+    }
+
+    /// Whether it makes its object `Stalled`. A crash loop after the bake does not: failing the sync of the configuration
+    /// would keep GitOps tools from deploying the fix.
+    pub(crate) fn needs_attention(self) -> bool {
+        matches!(self, Self::RolloutBlocked | Self::RolloutFailed)
+    }
 }
 
 /// Reads a list of conditions as whether it has a `Delivered` that a rollout may still change.
@@ -102,7 +148,7 @@ pub(crate) fn is_delivering<'de, D: Deserializer<'de>>(deserializer: D) -> Resul
     let conditions = Vec::<Summary>::deserialize(deserializer)?;
     Ok(conditions
         .iter()
-        .any(|found| found.r#type == DELIVERED && !is_final_delivery(&found.reason)))
+        .any(|found| found.r#type == DELIVERED && !found.reason.parse().is_ok_and(DeliveryReason::is_final)))
 }
 
 /// Now, in whole seconds, as Kubernetes stores it.

@@ -22,6 +22,7 @@ use super::caches::settled::Settled;
 use super::caches::stores::Stores;
 use super::caches::unreachable::Silences;
 use super::guards::Guards;
+use super::prometheus;
 use super::rate_limit::Allowance;
 use super::request_queue::Turns;
 use super::service_accounts::TokenIssuers;
@@ -80,6 +81,8 @@ pub struct Context {
     pub metrics: Metrics,
     /// For a status in which nothing has changed but counts.
     pub counts: Allowance,
+    /// Connections to Prometheus, for the checks of rollouts.
+    pub(crate) prometheus: prometheus::Clients,
     chooses_ids: Arc<OnceCell<bool>>,
     recorder: Recorder,
     events: Allowance,
@@ -108,6 +111,7 @@ impl Context {
             recorder: Recorder::new(client.clone(), reporter),
             events: Allowance::default(),
             counts: Allowance::default(),
+            prometheus: prometheus::Clients::default(),
             chooses_ids: Arc::default(),
             known: Stores::default(),
             couriers: Couriers::new(client.clone(), args.nodes.clone()),
@@ -141,7 +145,7 @@ impl Context {
     }
 
     /// All that is remembered of single objects.
-    fn remembered(&self) -> [&dyn Forget; 8] {
+    fn remembered(&self) -> [&dyn Forget; 9] {
         [
             &self.backoffs.failures,
             &self.looks.known,
@@ -151,6 +155,7 @@ impl Context {
             &self.applied.last,
             &self.silences.since,
             &self.couriers.known,
+            &self.prometheus.by_cluster,
         ]
     }
 

@@ -51,7 +51,7 @@ pub async fn cluster(context: &Context, names: &Names) -> Result<Reach, Error> {
 }
 
 /// The cluster as it was last seen if it exists in its own log, else as it is now: bad news must be true.
-async fn find(context: &Context, namespace: &str, name: &str) -> Result<Option<Arc<ConfmanCluster>>, Error> {
+pub(crate) async fn find(context: &Context, namespace: &str, name: &str) -> Result<Option<Arc<ConfmanCluster>>, Error> {
     let seen = context.known.clusters.get(&ObjectRef::new(name).within(namespace));
     if let Some(seen) = seen.filter(|cluster| has_recorded_id(cluster)) {
         return Ok(Some(seen));
@@ -95,7 +95,7 @@ pub(crate) async fn lacks_version(
     Ok((version_of(context, names).await? < version).then(|| too_old(version, what)))
 }
 
-async fn version_of(context: &Context, names: &Names) -> Result<u16, Error> {
+pub(crate) async fn version_of(context: &Context, names: &Names) -> Result<u16, Error> {
     let found = find(context, &names.namespace, &names.cluster).await?;
     Ok(found.map_or(1, |found| cluster_version(&found)))
 }

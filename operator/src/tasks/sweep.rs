@@ -17,6 +17,7 @@ use super::{expiry, port_forward};
 use crate::error::{Error, with_causes};
 use crate::names::{Names, has_recorded_id};
 use crate::node_client::verdict::{Verdict, verdict};
+use crate::rollout_phase::worst_phase;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::conditions;
 use crate::runtime::context::{Context, Shared};
@@ -59,6 +60,9 @@ fn count(context: &Context) {
         Some(&namespace.status.as_ref()?.conditions)
     });
     metrics.objects(Kind::ConfigNamespace, &namespaces);
+    let all = known.namespaces.state();
+    let phases = all.iter().filter_map(|it| worst_phase(it.status.as_ref()?));
+    metrics.rollouts(&phases.collect::<Vec<_>>());
 }
 
 fn standings<K>(

@@ -28,6 +28,25 @@ pub enum Kind {
     PublishRequest,
     /// `ConfigSet`.
     ConfigSet,
+    /// The rollouts and the watch of a `ConfigNamespace`.
+    Rollout,
+}
+
+/// How a rollout or watch stands. The later one is the worse.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelValue, VariantArray)]
+pub(crate) enum Phase {
+    /// No change is on its way.
+    Complete,
+    /// A change restarts pods, soaks or bakes.
+    Running,
+    /// A workload or check needs a person.
+    Blocked,
+    Failed,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct PhaseLabel {
+    state: Phase,
 }
 
 /// How an object stands.
@@ -94,6 +113,7 @@ pub struct Metrics {
     withheld: Counter,
     waiting: Gauge,
     objects: Family<ObjectLabels, Gauge>,
+    rollouts: Family<PhaseLabel, Gauge>,
     guarded: Gauge,
 }
 
@@ -126,7 +146,14 @@ impl Default for Metrics {
             "1 on the leader while admission policies, webhook and CRDs are intact",
             guarded.clone(),
         );
+        let rollouts = Family::default();
+        registry.register(
+            "rollouts",
+            "Config namespaces with rollouts or a watch",
+            rollouts.clone(),
+        );
         Self {
+            rollouts,
             exposition: Exposition::new(registry),
             reconciles,
             durations,
@@ -164,6 +191,15 @@ impl Metrics {
         for &state in Standing::VARIANTS {
             let count = standings.iter().filter(|standing| **standing == state).count();
             let gauge = self.objects.get_or_create(&ObjectLabels { kind, state });
+            gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
+        }
+    }
+
+    /// The worst phase in each config namespace with rollouts or a watch.
+    pub(crate) fn rollouts(&self, phases: &[Phase]) {
+        for &state in Phase::VARIANTS {
+            let count = phases.iter().filter(|phase| **phase == state).count();
+            let gauge = self.rollouts.get_or_create(&PhaseLabel { state });
             gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
         }
     }

@@ -349,3 +349,20 @@ async fn who_agrees_to_looser_governance_is_stamped() {
         .expect("it is signed");
     assert_eq!(signed.statement.object_uid, agreed.metadata.uid.expect("a uid"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_of_rollout_stages_is_stamped_anew_although_the_digest_stays() {
+    let world = World::new().await;
+    let api = world.api::<ConfigNamespace>("platform").await;
+    let stage = json!({"name": "main", "workloads": [{"kind": "Deployment", "name": "shop"}]});
+    let write = async |format: &str, rollout| {
+        let projection = json!({"configMapName": "shop", "format": format, "rollout": rollout});
+        let written = api.merge(NAME, &json!({"spec": {"projections": [projection]}})).await;
+        stamp(&written.expect("it is admitted"))
+    };
+    let staged = write("keys", json!({"stages": [stage]})).await;
+    assert_eq!(write("json", json!({"stages": [stage]})).await, staged);
+    let removed = write("json", json!(null)).await;
+    assert_ne!(removed, staged);
+    assert_eq!(removed.statement.governance_digest, staged.statement.governance_digest);
+}

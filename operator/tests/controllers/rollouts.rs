@@ -1,15 +1,17 @@
 //! What the API server lets a rollout do to workloads. No pods run here: `make rollouts` has real ones.
 
-use confman_crds::{PublishRequest, ROLLOUT_OPT_IN, ROLLOUT_RESTART};
+use confman_api::internal::Decision;
+use confman_crds::{ConfigNamespace, PublishRequest, ROLLOUT_OPT_IN, ROLLOUT_RESTART};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::kubernetes;
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
-use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, Patch, PatchParams};
+use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch, PatchParams};
 use kube::{Api, Client};
 use serde_json::{Value, json};
 
+use crate::governance::review;
 use crate::rights::{self, ROLLOUT};
 use crate::world::{CLUSTER, World};
 
@@ -53,7 +55,7 @@ async fn the_operator_restarts_only_what_has_opted_in_and_changes_nothing_else()
         |name: &str| json!({"name": name, "workloads": [{"kind": "Deployment", "name": format!("shop-{name}")}]});
     let rollout = json!({"stages": [stage("canary"), stage("main")]});
     let projections = json!({"projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]});
-    world.declare_payments(projections).await;
+    world.create_payments(projections).await;
     let said = world
         .wait_namespace_reason("payments", "Delivered", "RolloutBlocked")
         .await;
@@ -119,8 +121,11 @@ async fn the_operator_restarts_only_what_has_opted_in_and_changes_nothing_else()
         for value in ["1", "2"] {
             api.merge("in", &restart(value)).await.expect("it may be restarted");
         }
+        let platform = json!({"metadata": {"annotations": {"autopilot.gke.io/warden-version": "33"}}});
+        api.merge("in", &platform).await.expect("the platform may annotate it");
         for other in [
             json!({"spec": {"minReadySeconds": 9}}),
+            json!({"metadata": {"annotations": {"example.com/more": "x"}}}),
             json!({"spec": {"template": {"spec": {"serviceAccountName": "other"}}}}),
             json!({"spec": {"template": {"metadata": {"labels": {"more": "x"}}}}}),
             json!({"spec": {"template": {"metadata": {"annotations": {"more": "x"}}}}}),
@@ -171,4 +176,90 @@ async fn deletes_only_stuck_pods(admin: &Client, operator: &Client, namespace: &
             assert_denied(&deleted, "deletes only unready StatefulSet pods");
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rollout_stays_in_effect_until_two_admins_have_removed_it() {
+    let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
+    let (client, namespace) = (&world.client, world.namespace.as_str());
+    rights::bind(client, namespace, namespace, "ClusterRole", ROLLOUT).await;
+    sync(
+        client,
+        (namespace, "Deployment", "shop-canary"),
+        json!({ROLLOUT_OPT_IN: "payments"}),
+    )
+    .await;
+    let stage =
+        |name: &str| json!({"name": name, "workloads": [{"kind": "Deployment", "name": format!("shop-{name}")}]});
+    let projections = |rollout: Value| json!([{"configMapName": "shop", "format": "keys", "rollout": rollout}]);
+    let staged = projections(json!({"stages": [stage("canary"), stage("main")]}));
+    world.create_payments(json!({"projections": staged})).await;
+    world
+        .wait_namespace_reason("payments", "Stalled", "RolloutBlocked")
+        .await;
+
+    let maps = world.api::<ConfigMap>();
+    let missing =
+        json!({"configMapRef": {"name": "none", "key": "schema", "digest": format!("sha256:{}", "0".repeat(64))}});
+    for (value, author, schema, condition, reason) in [
+        ("v1", "bob", Value::Null, "Stalled", "Forbidden"),
+        ("v2", "platform", missing, "Reconciling", "SchemaMissing"),
+        ("v3", "platform", Value::Null, "GovernancePending", "WaitingForReviews"),
+    ] {
+        let removal = json!({"projections": projections(Value::Null), "schema": schema});
+        world.change_namespace("payments", author, removal).await;
+        world.wait_namespace_reason("payments", condition, reason).await;
+        world.publish(value, value).await;
+        let has_value = |map: &ConfigMap| map.data.iter().flatten().any(|(_, found)| found == value);
+        maps.wait("shop-canary", "the canary has it", has_value).await;
+        assert_eq!(maps.must_get("shop").await.data, None, "{reason}");
+    }
+    review(&world, "payments", &[("deputy", Decision::Approve)]).await;
+    maps.wait("shop", "it is projected directly", |map| map.data.is_some())
+        .await;
+    eventually("the stages are forgotten", async || {
+        let status = world.api::<ConfigNamespace>().must_get("payments").await.status;
+        let names = maps.list(&ListParams::default()).await.expect("a list").items;
+        let names: Vec<_> = names.iter().filter_map(|map| map.metadata.name.clone()).collect();
+        let is_clean = !names.iter().any(|name| name.starts_with("shop-"));
+        ensure(is_clean && status.is_some_and(|it| it.rollouts.is_empty()), names)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retry_of_a_change_that_is_then_replaced_is_not_delivered() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let (client, namespace) = (&world.client, world.namespace.as_str());
+    rights::bind(client, namespace, namespace, "ClusterRole", ROLLOUT).await;
+    sync(
+        client,
+        (namespace, "Deployment", "shop"),
+        json!({ROLLOUT_OPT_IN: "payments"}),
+    )
+    .await;
+    let rollout = json!({"stages": [{"name": "main", "workloads": [{"kind": "Deployment", "name": "shop"}]}]});
+    let projections = json!({"projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]});
+    world.declare_payments(projections).await;
+    world.publish("first", "v1").await;
+    world.create_request("retry", "ada", "v1").await;
+    world.wait_reason("retry", "RollingOut").await;
+    world.publish("second", "v2").await;
+    for name in ["first", "retry"] {
+        world.wait_reason(name, "Replaced").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_check_without_a_prometheus_blocks_a_watch() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let watch = json!({"checks": [{"name": "errors", "query": "up", "min": 0.5}]});
+    world.declare_payments(json!({"watch": watch})).await;
+    world.publish("first", "v1").await;
+    world.wait_reason("first", "Baking").await;
+    let is_explained = |object: &ConfigNamespace| {
+        let check = &json!(object)["status"]["watchProgress"]["checks"][0];
+        check["threshold"] == "min 0.5" && check["error"] == format!("ConfmanCluster {CLUSTER} has no spec.prometheus")
+    };
+    world.api().wait("payments", "the check says why", is_explained).await;
 }

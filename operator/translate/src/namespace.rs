@@ -25,7 +25,7 @@ pub fn settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldEr
     Ok(NamespaceSettings {
         display_name: spec.display_name.clone(),
         description: spec.description.clone(),
-        labels: super::projection::labels(&spec.projections)?,
+        labels: super::projection::labels(spec)?,
         webhooks: super::webhook::webhooks(spec)?,
         ..NamespaceSettings::governed(governance(spec)?)
     })

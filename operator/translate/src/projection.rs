@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_api::canonical_json::canonical_json;
 use confman_api::namespace::SOAK_LABEL;
 use confman_api::projection::{ProjectionFormat, formats_label};
-use confman_crds::{DotenvDialect, Projection, ProjectionFormat as Format};
+use confman_api::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL};
+use confman_crds::{ConfigNamespaceSpec, DotenvDialect, Projection, ProjectionFormat as Format};
 
 use super::FieldError;
-use super::rollout::longest_soak;
+use super::rollout::{longest_soak, safeguards};
 
 /// What the nodes call the format and dialect of `projection`.
 pub fn format(projection: &Projection) -> ProjectionFormat {
@@ -22,9 +24,10 @@ pub fn format(projection: &Projection) -> ProjectionFormat {
     }
 }
 
-/// The labels that tell the nodes which formats to warn about, and how long rollouts soak. Labels, because nodes and clients of version 0.1 refuse unknown
-/// settings.
-pub(crate) fn labels(projections: &[Projection]) -> Result<BTreeMap<String, String>, FieldError> {
+/// The labels that tell the nodes which formats to warn about, how long rollouts soak, and what protects a change.
+/// Labels, because released nodes and clients refuse unknown settings.
+pub(crate) fn labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String, String>, FieldError> {
+    let projections = &spec.projections;
     let mut formats = BTreeMap::<_, BTreeSet<_>>::new();
     for projection in projections {
         let label = formats_label(projection.effective.unwrap_or(false));
@@ -33,5 +36,14 @@ pub(crate) fn labels(projections: &[Projection]) -> Result<BTreeMap<String, Stri
     let labels = formats.into_iter();
     let labels = labels.map(|(label, names)| (label.to_owned(), Vec::from_iter(names).join(",")));
     let soak = longest_soak(projections)?.map(|soak| (SOAK_LABEL.to_owned(), soak.to_string()));
-    Ok(labels.chain(soak).collect())
+    let safeguards = Some(safeguards(projections, spec.watch.as_ref())?).filter(|it| !it.is_empty());
+    let safeguards = safeguards.map(|it| (SAFEGUARDS_LABEL.to_owned(), canonical_json(&it)));
+    if let Some((_, text)) = safeguards.as_ref().filter(|(_, text)| text.len() > MAX_SAFEGUARDS_BYTES) {
+        let detail = format!(
+            "rollouts and watch take {} bytes, the limit is {MAX_SAFEGUARDS_BYTES}; use recording rules for long queries",
+            text.len()
+        );
+        return Err(FieldError::new("spec", detail));
+    }
+    Ok(labels.chain(soak).chain(safeguards).collect())
 }

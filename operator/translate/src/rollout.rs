@@ -1,14 +1,16 @@
-//! The stages of a projection's rollout, with their defaults filled in.
+//! The rollouts and the watch of a `ConfigNamespace`, validated and with their defaults filled in.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::ids::Period;
-use confman_crds::{ConfigNamespaceSpec, Projection, WorkloadRef};
+use confman_api::safeguards::{
+    CheckRule, DEFAULT_BAKE, DEFAULT_DEADLINE, DEFAULT_SOAK, HealthRules, RolloutRules, Safeguards, StageRules, Threshold,
+    WatchRules,
+};
+use confman_crds::{Check, ConfigNamespaceSpec, Projection, Watch, WorkloadRef};
 
 use super::FieldError;
 
-const DEFAULT_SOAK: Period = Period::from_secs(30);
-const DEFAULT_DEADLINE: Period = Period::from_secs(600);
 /// Longest name of a `ConfigMap`.
 const MAX_NAME_BYTES: usize = 253;
 
@@ -23,10 +25,129 @@ pub struct Stage {
     pub config_map: String,
     /// The workloads that it restarts.
     pub workloads: Vec<WorkloadRef>,
-    /// How long they must run before it passes.
+    /// How long they must stay healthy before it passes.
     pub soak: Period,
     /// How long they may be unready.
     pub deadline: Period,
+    /// Whether `soak` is the default, which slow liveness probes lengthen.
+    pub has_default_soak: bool,
+    /// Its checks, by name.
+    pub checks: BTreeMap<String, CheckRule>,
+}
+
+/// `spec.watch`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WatchSettings {
+    /// The workloads that must stay healthy.
+    pub workloads: Vec<WorkloadRef>,
+    /// Its checks, by name.
+    pub checks: BTreeMap<String, CheckRule>,
+    /// How long after a publish.
+    pub bake: Period,
+    /// How long a pod may be unready.
+    pub deadline: Period,
+}
+
+fn period(field: &str, text: Option<&str>) -> Result<Option<Period>, FieldError> {
+    let parsed = text.map(Period::parse).transpose();
+    parsed.map_err(|error| FieldError::new(field, error))
+}
+
+fn deadline(owner: &str, text: Option<&str>) -> Result<Period, FieldError> {
+    let field = format!("{owner}.deadline");
+    match period(&field, text)? {
+        Some(Period::ZERO) => Err(FieldError::new(
+            &field,
+            "no pod starts in 0s; set the time that a restart may take, such as 10m",
+        )),
+        deadline => Ok(deadline.unwrap_or(DEFAULT_DEADLINE)),
+    }
+}
+
+fn checks(owner: &str, given: &[Check]) -> Result<BTreeMap<String, CheckRule>, FieldError> {
+    let mut checks = BTreeMap::new();
+    for (index, check) in given.iter().enumerate() {
+        let field = format!("{owner}.checks[{index}]");
+        let threshold = match (&check.max, &check.min) {
+            (Some(max), None) => Threshold::Max(max.clone()),
+            (None, Some(min)) => Threshold::Min(min.clone()),
+            (Some(_), Some(_)) | (None, None) => return Err(FieldError::new(&field, "set exactly one of max and min")),
+        };
+        let query = check.query.trim().to_owned();
+        if query.is_empty() {
+            return Err(FieldError::new(&format!("{field}.query"), "it is empty"));
+        }
+        if checks.insert(check.name.clone(), CheckRule { query, threshold }).is_some() {
+            let detail = format!("another check is also named {}; rename one of them", check.name);
+            return Err(FieldError::new(&format!("{field}.name"), detail));
+        }
+    }
+    Ok(checks)
+}
+
+/// The bake time of `projection`, which is at `index` of `spec.projections`.
+pub fn bake(index: usize, projection: &Projection) -> Result<Period, FieldError> {
+    let text = projection.rollout.as_ref().and_then(|rollout| rollout.bake.as_deref());
+    Ok(period(&format!("spec.projections[{index}].rollout.bake"), text)?.unwrap_or(DEFAULT_BAKE))
+}
+
+/// Validates `watch`.
+pub fn watch(watch: &Watch) -> Result<WatchSettings, FieldError> {
+    const FIELD: &str = "spec.watch";
+    if watch.workloads.is_empty() && watch.checks.is_empty() {
+        return Err(FieldError::new(FIELD, "name workloads, checks or both"));
+    }
+    let mut named = BTreeSet::new();
+    if let Some(twice) = watch.workloads.iter().find(|workload| !named.insert(*workload)) {
+        let detail = format!("{twice} is named twice; list each workload once");
+        return Err(FieldError::new("spec.watch.workloads", detail));
+    }
+    let bake = period("spec.watch.bake", watch.bake.as_deref())?.unwrap_or(DEFAULT_BAKE);
+    if bake == Period::ZERO {
+        let detail = "0s would watch nothing; set a period such as 10m, or remove spec.watch";
+        return Err(FieldError::new("spec.watch.bake", detail));
+    }
+    Ok(WatchSettings {
+        workloads: watch.workloads.clone(),
+        checks: checks(FIELD, &watch.checks)?,
+        bake,
+        deadline: deadline(FIELD, watch.deadline.as_deref())?,
+    })
+}
+
+/// What the nodes govern of `projections` and `given`, a watch.
+pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<Safeguards, FieldError> {
+    let health = |workloads: &[WorkloadRef], checks, deadline| HealthRules {
+        workloads: workloads.iter().map(WorkloadRef::to_string).collect(),
+        checks,
+        deadline,
+    };
+    let mut safeguards = Safeguards::default();
+    for (index, projection) in projections.iter().enumerate() {
+        let Some(rollout) = &projection.rollout else {
+            continue;
+        };
+        let stages = stages(index, projection)?.into_iter().zip(&rollout.stages);
+        let stages = stages.map(|(stage, given)| StageRules {
+            name: stage.name,
+            config_map: stage.config_map,
+            soak: given.soak.as_ref().and(Some(stage.soak)),
+            health: health(&stage.workloads, stage.checks, given.deadline.as_ref().and(Some(stage.deadline))),
+        });
+        let rules = RolloutRules {
+            stages: stages.collect(),
+            bake: rollout.bake.as_ref().and(Some(bake(index, projection)?)),
+        };
+        safeguards.rollouts.insert(projection.config_map_name.clone(), rules);
+    }
+    if let Some(given) = given {
+        let watch = watch(given)?;
+        safeguards.watch = Some(WatchRules {
+            bake: given.bake.as_ref().and(Some(watch.bake)),
+            health: health(&watch.workloads, watch.checks, given.deadline.as_ref().and(Some(watch.deadline))),
+        });
+    }
+    Ok(safeguards)
 }
 
 /// The stages of `projection`, which is at `index` of `spec.projections`; none without a rollout.
@@ -35,16 +156,7 @@ pub fn stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, Field
     let mut stages = Vec::new();
     for (place, stage) in given.iter().enumerate() {
         let field = format!("spec.projections[{index}].rollout.stages[{place}]");
-        let period = |name: &str, text: Option<&str>, default| {
-            let parsed = text.map_or(Ok(default), Period::parse);
-            parsed.map_err(|error| FieldError::new(&format!("{field}.{name}"), error))
-        };
-        let soak = period("soak", stage.soak.as_deref(), DEFAULT_SOAK)?;
-        let deadline = period("deadline", stage.deadline.as_deref(), DEFAULT_DEADLINE)?;
-        if deadline == Period::ZERO {
-            let detail = "no pod starts in 0s; set the time that a restart may take, such as 10m";
-            return Err(FieldError::new(&format!("{field}.deadline"), detail));
-        }
+        let soak = period(&format!("{field}.soak"), stage.soak.as_deref())?;
         let config_map = match &stage.config_map_name {
             Some(name) => name.clone(),
             None if place + 1 == given.len() => projection.config_map_name.clone(),
@@ -55,12 +167,14 @@ pub fn stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, Field
             return Err(FieldError::new(&format!("{field}.configMapName"), detail));
         }
         stages.push(Stage {
-            field,
             name: stage.name.clone(),
             config_map,
             workloads: stage.workloads.clone(),
-            soak,
-            deadline,
+            soak: soak.unwrap_or(DEFAULT_SOAK),
+            has_default_soak: soak.is_none(),
+            deadline: deadline(&field, stage.deadline.as_deref())?,
+            checks: checks(&field, &stage.checks)?,
+            field,
         });
     }
     Ok(stages)
@@ -138,13 +252,13 @@ mod tests {
         let stages = stages(0, &projections[0]).expect("they are valid");
         let names: Vec<_> = stages.iter().map(|stage| stage.config_map.as_str()).collect();
         assert_eq!(names, ["shop-canary", "shop"]);
-        assert_eq!(longest_soak(&projections), Ok(Some(Period::from_secs(330))));
+        assert_eq!(longest_soak(&projections), Ok(Some(Period::from_secs(420))));
         assert_eq!(longest_soak(&projections[1..]), Ok(None));
     }
 
     #[test]
     fn a_default_undo_window_within_the_soak_is_warned_about() {
-        for (window, is_short) in [("5m30s", true), ("6m", false), ("0s", false)] {
+        for (window, is_short) in [("7m", true), ("8m", false), ("0s", false)] {
             let spec = json!({"clusterRef": {"name": "demo"}, "path": "/shop", "projections": projections(&json!({})),
                 "workflow": {"minApprovers": 1, "defaultUndoWindow": window}});
             let warning = soak_warning(&serde_json::from_value(spec).expect("a spec"));
@@ -153,7 +267,26 @@ mod tests {
     }
 
     #[test]
+    fn a_watch_that_would_watch_nothing_is_refused() {
+        let api = json!({"kind": "Deployment", "name": "api"});
+        for (given, field) in [
+            (json!({}), "spec.watch"),
+            (json!({"workloads": [api, api]}), "spec.watch.workloads"),
+            (json!({"workloads": [api], "bake": "0s"}), "spec.watch.bake"),
+            (json!({"workloads": [api], "deadline": "0s"}), "spec.watch.deadline"),
+        ] {
+            let error = watch(&serde_json::from_value(given).expect("a watch")).expect_err(field);
+            assert_eq!(error.field, field);
+        }
+    }
+
+    #[test]
     fn an_invalid_stage_is_refused_with_its_field() {
+        let check = |mut check: Value| {
+            check["name"] = json!("errors");
+            check["query"] = check.get("query").cloned().unwrap_or(json!("up"));
+            check
+        };
         let twice = json!([{"kind": "Deployment", "name": "shop-canary"}]);
         for (stage, field, fix) in [
             (json!({"name": "canary"}), "name", "rename"),
@@ -162,6 +295,10 @@ mod tests {
             (json!({"workloads": twice}), "workloads[0]", "Deployment shop-canary"),
             (json!({"deadline": "0s"}), "deadline", "such as 10m"),
             (json!({"soak": "99999999999d"}), "soak", ""),
+            (json!({"checks": [check(json!({}))]}), "checks[0]", "exactly one"),
+            (json!({"checks": [check(json!({"max": 1, "min": 0}))]}), "checks[0]", "exactly one"),
+            (json!({"checks": [check(json!({"max": 1, "query": " \n"}))]}), "checks[0].query", "empty"),
+            (json!({"checks": [check(json!({"max": 1})), check(json!({"min": 0.5}))]}), "checks[1].name", "rename"),
         ] {
             let error = longest_soak(&projections(&stage)).expect_err(field);
             assert_eq!(error.field, format!("spec.projections[0].rollout.stages[1].{field}"));

@@ -57,7 +57,15 @@ pub(super) async fn execute(
 fn newest_field(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
     let has = |is_set: fn(&Workflow) -> bool| spec.workflow.as_ref().is_some_and(is_set);
     let has_values = spec.webhooks.iter().any(|webhook| webhook.values.is_some());
+    let rollouts = spec.projections.iter().flat_map(|projection| &projection.rollout);
+    let mut stages = rollouts.flat_map(|rollout| &rollout.stages);
     let newest_first = [
+        (3, "spec.watch", spec.watch.is_some()),
+        (
+            3,
+            "spec.projections[].rollout.stages[].checks",
+            stages.any(|stage| !stage.checks.is_empty()),
+        ),
         (
             3,
             "spec.workflow.protectInherited",

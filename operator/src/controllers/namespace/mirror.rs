@@ -3,6 +3,7 @@
 use confman_api::client::CourierClient;
 use confman_api::projection::{NamespaceStanding, PendingGovernance};
 use confman_api::publish_request::PublishRequestView;
+use confman_api::safeguards::Safeguards;
 use confman_crds::{DELIVERED, RefusedReview};
 use confman_translate as translate;
 use confman_translate::terms::FROZEN;
@@ -11,11 +12,11 @@ use kube::ResourceExt as _;
 
 use super::freeze;
 use super::model::{Done, Known, Observed};
-use super::projection::{self, PROJECTED, Projected};
+use super::projection::{self, PROJECTED};
 use super::webhook::{self, SECRET_NOT_READABLE, WEBHOOKS_READY};
-use crate::controllers::governance;
+use crate::controllers::{delivery, governance};
 use crate::error::Error;
-use crate::runtime::conditions::{SCHEMA_VALID, Wanted};
+use crate::runtime::conditions::{DeliveryReason, SCHEMA_VALID, Wanted};
 use crate::runtime::context::Context;
 use crate::runtime::signing::Signing;
 
@@ -44,8 +45,12 @@ pub(super) struct Mirror {
     pub standing: Option<NamespaceStanding>,
     /// The path is the object's only once others agree: until then it learns nothing of `standing` but what waits.
     pub is_adopting: bool,
-    /// What came of the projections and their rollouts.
-    pub projected: Projected,
+    /// Whether the projections and the watch of the spec are in effect, rather than earlier ones.
+    pub is_spec_in_effect: bool,
+    /// None without projections.
+    pub projected: Option<Wanted>,
+    /// None without rollouts or a watch.
+    pub delivered: Option<Wanted>,
     /// None without webhooks.
     pub webhooks: Option<Wanted>,
     /// Reviews of looser governance that the cluster refuses.
@@ -120,16 +125,25 @@ pub(super) async fn mirror(
     }
     // What the cluster refuses changes nothing: secrets stay as they are, and the ConfigMaps of before follow what is published.
     let is_refused = matches!(done, Done::Refused(..));
-    let (projected, webhooks) = if is_refused {
-        (projection::project_in_force(object, courier, context).await?, None)
+    let is_spec_in_effect = !is_refused && (matches!(done, Done::Declared(_)) || has_accepted_safeguards(observed));
+    let projected = if is_spec_in_effect {
+        projection::project(object, courier, context).await?
     } else {
-        (
-            projection::project(object, courier, context).await?,
-            webhook::provide(object, &standing.failing_webhooks, context).await?,
-        )
+        projection::project_in_force(object, courier, context).await?
+    };
+    let webhooks = if is_refused {
+        None
+    } else {
+        webhook::provide(object, &standing.failing_webhooks, context).await?
     };
     Ok(Mirror {
+        is_spec_in_effect,
         projected,
+        delivered: object
+            .status
+            .as_ref()
+            .and_then(delivery::of_namespace)
+            .map(|report| report.condition()),
         webhooks,
         standing: Some(standing),
         is_adopting: false,
@@ -139,9 +153,25 @@ pub(super) async fn mirror(
     })
 }
 
+/// Whether the rollouts and the watch of the spec are those that the nodes have. While a spec waits for approval, or for
+/// anything else, it must not get around them.
+fn has_accepted_safeguards(observed: &Observed) -> bool {
+    let (spec, Known::Namespaces(namespaces, _)) = (&observed.object.spec, &observed.known) else {
+        return false;
+    };
+    let in_force = namespaces.iter().find(|known| known.path.as_str() == spec.path);
+    let in_force = in_force
+        .map(|known| Safeguards::of(&known.settings))
+        .unwrap_or_default();
+    translate::rollout::safeguards(&spec.projections, spec.watch.as_ref())
+        .is_ok_and(|it| in_force.admits_unstamped(&it))
+}
+
 /// Whether `told` keeps values from pods, or webhooks from working, until somebody changes something.
 pub(super) fn is_obstacle(told: &Condition) -> bool {
-    (told.type_ == PROJECTED && told.status == "False") || told.reason == SECRET_NOT_READABLE
+    (told.type_ == PROJECTED && told.status == "False")
+        || told.reason == SECRET_NOT_READABLE
+        || DeliveryReason::of(told).is_some_and(DeliveryReason::needs_attention)
 }
 
 impl Mirror {
@@ -159,7 +189,7 @@ impl Mirror {
 
     /// Whether a `ConfigMap` or a Secret must change first, which nobody watches.
     pub(super) fn lacks_something(&self) -> bool {
-        let mut told = [&self.projected.condition, &self.webhooks].into_iter().flatten();
+        let mut told = [&self.projected, &self.webhooks].into_iter().flatten();
         told.any(|condition| condition.status == "False")
     }
 
@@ -201,7 +231,7 @@ impl Mirror {
                            this object counts until spec.delegations of the ConfmanCluster allows it again";
             Wanted::new(DELEGATED, "False", "DelegationRemoved", message)
         });
-        let told = [&self.projected.condition, &self.projected.delivered, &self.webhooks]
+        let told = [&self.projected, &self.delivered, &self.webhooks]
             .into_iter()
             .flatten()
             .cloned();

@@ -14,6 +14,8 @@ pub(crate) struct Observed {
     pub known: Known,
     /// The schema, where the spec says that a `ConfigMap` has it.
     pub schema: SchemaText,
+    /// Whether the cluster's version lets the nodes record rollout settings.
+    pub governs_safeguards: bool,
 }
 
 /// What the cluster knows.
@@ -74,9 +76,6 @@ pub(crate) enum Done {
     /// The rules say no: reason and message.
     Refused(String, String),
 }
-
-/// Why a projection is not as it should be: reason and message of its condition.
-pub(crate) type Trouble = (&'static str, String);
 
 /// Ready, about the present spec.
 pub(crate) fn is_settled(object: &ConfigNamespace) -> bool {

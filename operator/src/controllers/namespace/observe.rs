@@ -2,6 +2,7 @@
 
 use confman_api::client::CourierClient;
 use confman_api::internal::ConfigNamespace as Declared;
+use confman_api::safeguards::GOVERNED_SAFEGUARDS;
 use confman_crds::ConfigNamespace;
 use confman_translate as translate;
 use kube::api::ListParams;
@@ -41,8 +42,14 @@ pub(super) async fn observe(
         }
     };
     let schema = schema::read(object, context).await?;
-    let object = object.clone();
-    Ok((Observed { object, known, schema }, courier))
+    let version = reach::version_of(context, &Names::referred_to_by(object)).await?;
+    let observed = Observed {
+        object: object.clone(),
+        known,
+        schema,
+        governs_safeguards: version >= GOVERNED_SAFEGUARDS,
+    };
+    Ok((observed, courier))
 }
 
 /// Why a new namespace waits for another object. Of a tree that is applied at once, the topmost comes first: put above others

@@ -1,6 +1,7 @@
 //! From the object and what the cluster knows to the commands that are missing.
 
 use confman_api::internal::{Claim, ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
+use confman_api::safeguards::SAFEGUARDS_LABEL;
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::GOVERNANCE_STAMP;
 use confman_translate as translate;
@@ -54,10 +55,13 @@ fn given_up(namespaces: &[Declared], command: &DeclareNamespace) -> Vec<ReleaseN
 fn declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
     let object = &observed.object;
     let invalid = |error: translate::FieldError| Plan::Stall("InvalidSpec", error.to_string());
-    let (path, settings) = (
+    let (path, mut settings) = (
         translate::path(&object.spec).map_err(invalid)?,
         translate::settings(&object.spec).map_err(invalid)?,
     );
+    if !observed.governs_safeguards {
+        settings.labels.remove(SAFEGUARDS_LABEL);
+    }
     Ok(DeclareNamespace {
         claim: Claim {
             kubernetes_namespace: object.namespace().unwrap_or_default(),

@@ -1,82 +1,50 @@
-//! Keeps the `ConfigMap`s of a namespace equal to what is published.
-
-mod config_maps;
-mod plan;
-mod rollout;
-mod source;
+//! Keeps the `ConfigMap`s of a namespace equal to what is published, except those that the rollout controller writes.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use confman_api::client::CourierClient;
 use confman_api::projection::OmittedKey;
-use confman_crds::{ConfigNamespace, PROJECTION, PROJECTION_OF, Projection as Spec, RolloutStatus};
-use confman_translate::rollout::{Stage, stages};
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::ResourceExt as _;
-use kube::api::ListParams;
+use confman_crds::{ConfigNamespace, Projection as Spec, RolloutStatus};
+use confman_translate::rollout::stages;
 
-use self::rollout::Progress;
-use super::model::Trouble;
-use crate::controllers::delivery;
+use crate::controllers::config_map::{self, is_snapshot, plan, source};
 use crate::error::Error;
 use crate::runtime::conditions::Wanted;
-use crate::runtime::context::{Context, PROJECTOR, let_in};
+use crate::runtime::context::Context;
 
 /// Type of the condition, and its reason when all is well.
 pub(super) const PROJECTED: &str = "Projected";
 /// Keys that the condition names for one `ConfigMap`; it counts the others.
 const MAX_NAMED: usize = 10;
 
-/// What came of the projections.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Projected {
-    /// None without projections.
-    pub condition: Option<Wanted>,
-    /// None without rollouts.
-    pub delivered: Option<Wanted>,
-    /// When a rollout has to be looked at again.
-    pub again: Option<Duration>,
-}
+/// Reason and message of what is wrong with a projection.
+type Problem = (String, String);
 
-/// Brings every projection of `object` up to date, and says how that went; nothing where it has none.
+/// Brings every projection of `object` up to date, and gives the condition; none without projections.
 pub(super) async fn project(
     object: &ConfigNamespace,
     courier: &CourierClient,
     context: &Context,
-) -> Result<Projected, Error> {
+) -> Result<Option<Wanted>, Error> {
     let conditions = object.status.iter().flat_map(|status| &status.conditions);
     let had_some = conditions.into_iter().any(|condition| condition.type_ == PROJECTED);
     if object.spec.projections.is_empty() && !had_some {
-        return Ok(Projected::default());
+        return Ok(None);
     }
-    let result = Box::pin(project_all(object, courier, context)).await;
-    if let Err(Error::Kubernetes { source, .. }) = &result
-        && let kube::Error::Api(answer) = source.as_ref()
-        && answer.code == 403
-    {
-        let namespace = object.namespace().unwrap_or_default();
-        let message = format!(
-            "{} ({})",
-            let_in(&namespace, &context.namespace, PROJECTOR),
-            answer.message
-        );
-        return Ok(Projected {
-            condition: Some(Wanted::new(PROJECTED, "False", "Forbidden", message)),
-            ..Projected::default()
-        });
-    }
-    result
+    Box::pin(project_all(object, courier, context)).await.or_else(|error| {
+        let (reason, message) = config_map::forbidden(error, object, context)?;
+        Ok(Some(Wanted::new(PROJECTED, "False", reason, message)))
+    })
 }
 
-/// The same for an object whose spec the cluster refuses: by the projections that it had before.
+/// The same for an object whose spec is not in effect: by the projections that it had before.
 pub(super) async fn project_in_force(
     object: &ConfigNamespace,
     courier: &CourierClient,
     context: &Context,
-) -> Result<Projected, Error> {
+) -> Result<Option<Wanted>, Error> {
     if in_force(object).is_empty() {
-        return Ok(Projected::default());
+        return Ok(None);
     }
     let mut before = Box::new(object.clone());
     before.spec.projections = in_force(object).to_vec();
@@ -89,72 +57,64 @@ fn in_force(object: &ConfigNamespace) -> &[Spec] {
     object.status.as_ref().map_or(&[], |status| &status.projections)
 }
 
-async fn project_all(object: &ConfigNamespace, courier: &CourierClient, context: &Context) -> Result<Projected, Error> {
+async fn project_all(
+    object: &ConfigNamespace,
+    courier: &CourierClient,
+    context: &Context,
+) -> Result<Option<Wanted>, Error> {
     let projections = &object.spec.projections;
-    let staged = projections
-        .iter()
-        .enumerate()
-        .map(|(index, found)| stages(index, found));
-    let staged: Vec<_> = staged
-        .collect::<Result<_, _>>()
-        .map_err(|_| Error::Incomplete("valid rollout"))?;
-    let mut progress = Progress::read(object, context).await?;
-    progress.prune(object, context).await?;
-    let (mut withheld, mut troubles, mut again) = (0, Vec::new(), None);
-    for (projection, stages) in projections.iter().zip(&staged) {
+    let (mut wanted, mut withheld, mut problems, mut starting) = (BTreeSet::new(), 0, Vec::new(), None);
+    for (index, projection) in projections.iter().enumerate() {
+        let name = &projection.config_map_name;
+        let stages = stages(index, projection).map_err(|_| Error::Incomplete("valid rollout"))?;
+        wanted.extend(stages.iter().map(|stage| stage.config_map.clone()));
+        wanted.extend(stages.is_empty().then(|| name.clone()));
         let files = match source::files(object, projection, courier).await? {
             Ok(files) => files,
-            Err(trouble) => {
-                progress
-                    .block((&projection.config_map_name, &trouble), object, context)
-                    .await?;
-                troubles.push(trouble);
+            Err((reason, message)) => {
+                problems.push((reason.to_owned(), message));
                 continue;
             }
         };
         withheld = withheld.max(files.withheld);
-        let (name, before) = (&projection.config_map_name, troubles.len());
-        if stages.is_empty() {
-            let present = config_maps::read(object, name, context).await?;
+        let problem = if stages.is_empty() {
+            let present = config_map::read(object, name, context).await?;
             match plan::plan(object, name, &files, present.as_ref()) {
-                Ok(write) => config_maps::write(object, write, context).await?,
-                Err(trouble) => troubles.push(trouble),
+                Ok(write) => config_map::write(object, write, context).await.map(|()| None)?,
+                Err((reason, message)) => Some((reason.to_owned(), message)),
             }
         } else {
-            let rolled = rollout::roll_out((object, projection, stages), &files, &mut progress, courier, context);
-            let (found, soon) = Box::pin(rolled).await?;
-            troubles.extend(found);
-            again = again.into_iter().chain(soon).min();
-        }
-        if troubles.len() == before {
-            troubles.extend(not_renderable(name, &files.omitted));
-        }
+            let mut rollouts = object.status.iter().flat_map(|status| &status.rollouts);
+            let rollout = rollouts.find(|rollout| rollout.config_map_name == *name);
+            starting = starting.or(rollout.is_none().then_some(name));
+            rollout.and_then(problem_of)
+        };
+        problems.extend(problem.or_else(|| not_renderable(name, &files.omitted)));
     }
-    // A rollout leaves snapshots behind as it goes.
-    if !is_projected(object) || !progress.rollouts.is_empty() {
-        remove_others(object, &wanted(projections, &staged, &progress.rollouts), context).await?;
+    if !is_projected(object) {
+        let staged = || projections.iter().filter(|projection| projection.rollout.is_some());
+        let is_unused =
+            |name: &str| !wanted.contains(name) && !staged().any(|it| is_snapshot(&it.config_map_name, name));
+        config_map::delete_own(object, is_unused, context).await?;
     }
-    let count = staged.iter().map(|stages| stages.len().max(1)).sum();
-    Ok(Projected {
-        condition: (count > 0).then(|| condition(count, withheld, &troubles)),
-        delivered: delivery::of_rollouts(&progress.rollouts).map(|report| report.condition),
-        again,
+    Ok(match starting.filter(|_| problems.is_empty()) {
+        Some(name) => {
+            let message = format!("the ConfigMaps of rollout {name} are being created");
+            Some(Wanted::new(PROJECTED, "Unknown", "Projecting", message))
+        }
+        None => (!wanted.is_empty()).then(|| condition(wanted.len(), withheld, &problems)),
     })
 }
 
-/// Names of all `ConfigMap`s that are to be kept.
-fn wanted(projections: &[Spec], staged: &[Vec<Stage>], rollouts: &[RolloutStatus]) -> BTreeSet<String> {
-    let plain = projections.iter().filter(|found| found.rollout.is_none());
-    let plain = plain.map(|found| found.config_map_name.clone());
-    let staged = staged.iter().flatten().map(|stage| stage.config_map.clone());
-    plain
-        .chain(staged)
-        .chain(rollouts.iter().flat_map(rollout::snapshots))
-        .collect()
+/// What keeps a rollout from writing its `ConfigMap`s, or from restarting a workload.
+fn problem_of(rollout: &RolloutStatus) -> Option<Problem> {
+    let mut workloads = rollout.stages.iter().flat_map(|stage| &stage.workloads);
+    let denied = workloads.find_map(|workload| Some(("RestartDenied".to_owned(), workload.denial.clone()?)));
+    rollout.problem.clone().map(|it| (it.reason, it.message)).or(denied)
 }
 
 /// Names the keys that the `ConfigMap` `name` lacks, and says why of the first ones.
-fn not_renderable(name: &str, omitted: &[OmittedKey]) -> Option<Trouble> {
+fn not_renderable(name: &str, omitted: &[OmittedKey]) -> Option<Problem> {
     let named = omitted
         .iter()
         .take(MAX_NAMED)
@@ -164,12 +124,12 @@ fn not_renderable(name: &str, omitted: &[OmittedKey]) -> Option<Trouble> {
         0 => format!("ConfigMap {name} is up to date, but lacks {named}"),
         more => format!("ConfigMap {name} is up to date, but lacks {named} and {more} more"),
     };
-    Some(("NotRenderable", message))
+    Some(("NotRenderable".to_owned(), message))
 }
 
-fn condition(count: usize, withheld: usize, troubles: &[Trouble]) -> Wanted {
-    if let Some((reason, _)) = troubles.first() {
-        let messages: Vec<_> = troubles.iter().map(|(_, message)| message.as_str()).collect();
+fn condition(count: usize, withheld: usize, problems: &[Problem]) -> Wanted {
+    if let Some((reason, _)) = problems.first() {
+        let messages: Vec<_> = problems.iter().map(|(_, message)| message.as_str()).collect();
         return Wanted::new(PROJECTED, "False", reason, messages.join("; "));
     }
     let left_out = match withheld {
@@ -189,23 +149,6 @@ fn is_projected(object: &ConfigNamespace) -> bool {
                 && condition.status == "True"
                 && condition.observed_generation == object.metadata.generation
         })
-}
-
-/// Removes the `ConfigMap`s of `object` that are not `wanted` any more.
-async fn remove_others(object: &ConfigNamespace, wanted: &BTreeSet<String>, context: &Context) -> Result<(), Error> {
-    let api = context.api::<ConfigMap>(&object.namespace().unwrap_or_default());
-    let ours = ListParams::default().labels(PROJECTION);
-    let found = api
-        .list_metadata(&ours)
-        .await
-        .map_err(Error::kubernetes("list ConfigMaps"))?;
-    for map in found.items {
-        let is_own = map.annotations().get(PROJECTION_OF) == Some(&object.name_any());
-        if is_own && !wanted.contains(&map.name_any()) {
-            config_maps::delete(&api, &map.name_any(), map.uid()).await?;
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

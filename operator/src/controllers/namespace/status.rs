@@ -77,6 +77,11 @@ pub(super) fn status(
     {
         own = merge(&conditions::stalled(&obstacle.reason, &obstacle.message));
     }
+    if let Some(starting) = mirror.projected.as_ref().filter(|it| it.status == "Unknown")
+        && conditions::is_true(&own, "Ready")
+    {
+        own = merge(&conditions::reconciling(&starting.reason, &starting.message));
+    }
     next.conditions = [own, mirrored].concat();
     Some(next)
 }
@@ -103,8 +108,10 @@ fn show(mirror: &Mirror, done: &Done, object: &ConfigNamespace, status: &mut Con
     }
     status.keys = i64::try_from(standing.keys).ok();
     status.pending_requests = i64::try_from(standing.pending_requests).ok();
-    if !is_refused {
+    status.deletion_policy = object.spec.deletion_policy.filter(|_| mirror.is_spec_in_effect);
+    if mirror.is_spec_in_effect {
         status.projections.clone_from(&object.spec.projections);
+        status.watch.clone_from(&object.spec.watch);
     }
 }
 
@@ -179,9 +186,10 @@ pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespa
 pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, context: &Context) -> Result<(), Error> {
     let namespace = observed.object.namespace().unwrap_or_default();
     let api = context.api::<ConfigNamespace>(&namespace);
-    // Rollouts store their own progress, which is newer than what was observed.
+    // The rollout controller stores its own progress, which may be newer than what was observed.
     let own = |status: &ConfigNamespaceStatus| ConfigNamespaceStatus {
         rollouts: Vec::new(),
+        watch_progress: None,
         ..status.clone()
     };
     let old = observed.object.status.as_ref().map(own);
@@ -213,6 +221,7 @@ mod tests {
             object,
             known: Known::Namespaces(Vec::new(), "one".to_owned()),
             schema: SchemaText::Missing,
+            governs_safeguards: true,
         };
         let mirror = Mirror {
             standing: Some(NamespaceStanding::default()),

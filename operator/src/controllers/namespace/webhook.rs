@@ -16,7 +16,7 @@ use kube::api::{ObjectMeta, Patch, PatchParams};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 
-use super::model::Trouble;
+use crate::controllers::config_map::plan::Trouble;
 use crate::error::{Error, is_forbidden};
 use crate::names::{FIELD_MANAGER, Names};
 use crate::runtime::conditions::Wanted;

@@ -115,6 +115,9 @@ pub struct StepSummary {
     /// When.
     #[serde(default)]
     pub time: String,
+    /// Its log index.
+    #[serde(default)]
+    pub(crate) index: i64,
 }
 
 /// Labels and annotations by which tools know the objects that they keep: Argo CD, Flux, Helm.

@@ -1,12 +1,14 @@
 //! What makes requests look again: their config namespace is declared, or declared anew. Not each number in its status is.
 
 use confman_crds::ConfigNamespace;
+use confman_translate::terms::FROZEN;
 use kube::ResourceExt as _;
 
+use crate::runtime::conditions::is_true;
 use crate::uid_map::UidMap;
 
-/// Which cluster knows the namespace, and at which revision.
-type Declared = (Option<String>, Option<i64>);
+/// Which cluster knows the namespace, at which revision, and whether it is frozen.
+type Declared = (Option<String>, Option<i64>, bool);
 
 /// How each namespace was last seen to be declared. Cheap to clone.
 #[derive(Clone, Default)]
@@ -19,7 +21,7 @@ pub struct News {
 pub(crate) enum Change {
     /// It is the same.
     None,
-    /// It is seen for the first time, or is declared differently.
+    /// It is seen for the first time, is declared differently, or a freeze has begun or ended.
     Declaration,
     /// Another cluster has it now, as after a restore.
     Cluster,
@@ -29,11 +31,17 @@ impl News {
     /// Records how it is declared, and returns what has changed.
     pub(crate) fn record(&self, config_namespace: &ConfigNamespace) -> Change {
         let status = config_namespace.status.as_ref();
-        let declared = status.map_or((None, None), |status| (status.cluster_id.clone(), status.revision));
+        let declared = status.map_or((None, None, false), |status| {
+            (
+                status.cluster_id.clone(),
+                status.revision,
+                is_true(&status.conditions, FROZEN),
+            )
+        });
         let uid = config_namespace.uid().unwrap_or_default();
         match self.heard.set(&uid, declared.clone()) {
             Some(before) if before == declared => Change::None,
-            Some((cluster, _)) if declared.0.is_some() && cluster != declared.0 => Change::Cluster,
+            Some((cluster, ..)) if declared.0.is_some() && cluster != declared.0 => Change::Cluster,
             Some(_) | None => Change::Declaration,
         }
     }
@@ -65,5 +73,9 @@ mod tests {
             json!({"clusterId": "one", "revision": 7, "observedGeneration": 3})
         ));
         assert!(is_news(json!({"clusterId": "one", "revision": 8})));
+        let frozen = json!([{"type": FROZEN, "status": "True", "reason": FROZEN, "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]);
+        assert!(is_news(
+            json!({"clusterId": "one", "revision": 8, "conditions": frozen})
+        ));
     }
 }

@@ -103,7 +103,8 @@ impl Changes {
         };
         let mut projections = object.spec.projections.iter();
         let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
-        let inherits = projections.any(|projection| projection.effective == Some(true))
+        let inherits = object.status.as_ref().is_some_and(|status| status.watch.is_some())
+            || projections.any(|projection| projection.effective == Some(true))
             || conditions.any(|condition| condition.type_ == SCHEMA_VALID);
         let mut places = self.places.iter();
         places.any(|(place, is_seen_below)| *place == path || (inherits && *is_seen_below && path.is_below(place)))

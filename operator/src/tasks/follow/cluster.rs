@@ -138,7 +138,9 @@ impl Stream<'_> {
         let concerned = |seen: &RequestSummary| {
             let has_moved = changes.moved(seen.metadata.uid.as_deref());
             if seen.is_final() {
-                return has_moved && seen.undo_until().is_some();
+                // A new workflow.maxUndoWindow moves the end of its undo window.
+                return seen.undo_until().is_some()
+                    && (has_moved || self.is_for(seen, |path| changes.alter_rules(path)));
             }
             has_moved
                 || self.is_for(seen, |path| {

@@ -16,13 +16,17 @@ pub struct Bells {
     pub requests: UnboundedSender<ObjectRef<RequestSummary>>,
     /// For `ConfigSet`s.
     pub sets: UnboundedSender<ObjectRef<ConfigSetSummary>>,
+    /// For the rollouts and watches of namespaces.
+    pub rollouts: UnboundedSender<ObjectRef<ConfigNamespace>>,
 }
 
 impl Bells {
     /// Rings for `objects`. A controller that is gone needs no waking.
     pub(crate) fn for_namespaces(&self, objects: &[std::sync::Arc<ConfigNamespace>]) {
         for object in objects {
-            let _ = self.namespaces.unbounded_send(ObjectRef::from_obj(object.as_ref()));
+            for controller in [&self.namespaces, &self.rollouts] {
+                let _ = controller.unbounded_send(ObjectRef::from_obj(object.as_ref()));
+            }
         }
     }
 }

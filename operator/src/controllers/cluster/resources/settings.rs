@@ -22,7 +22,7 @@ pub(crate) const SETTINGS: &str = "confman.io/settings";
 /// Label that tells machines apart.
 const HOST: &str = "kubernetes.io/hostname";
 /// Fields of the spec that no pod depends on.
-const OUTSIDE: [&str; 11] = [
+const OUTSIDE: [&str; 12] = [
     "replicas",
     "rootAdmins",
     "defaults",
@@ -31,6 +31,7 @@ const OUTSIDE: [&str; 11] = [
     "storage",
     "volumes",
     "paused",
+    "prometheus",
     "requests",
     "adoptClusterId",
     "serviceAccountAnnotations",
@@ -229,6 +230,7 @@ mod tests {
             json!({"replicas": 5}),
             json!({"storage": {"size": "20Gi"}}),
             json!({"paused": true}),
+            json!({"prometheus": {"url": "http://prometheus:9090"}}),
             json!({"requests": {"ttlAfterFinished": "72h"}}),
             json!({"serviceAccountAnnotations": {"iam.gke.io/gcp-service-account": "confman"}}),
         ] {

@@ -14,12 +14,14 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
 
-use crate::controllers::namespace::model::Trouble;
 use crate::names::{FIELD_MANAGER, is_config_map_of_a_cluster};
+
+/// Why a projection is not as it should be: reason and message of its condition.
+pub(in crate::controllers) type Trouble = (&'static str, String);
 
 /// What is to be done.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Write {
+pub(in crate::controllers) enum Write {
     /// It holds what is published.
     Nothing,
     /// There is none.
@@ -34,7 +36,7 @@ pub(super) enum Write {
 ///
 /// # Errors
 /// The `ConfigMap` is somebody else's.
-pub(super) fn plan(
+pub(in crate::controllers) fn plan(
     owner: &ConfigNamespace,
     name: &str,
     files: &Projection,
@@ -84,12 +86,12 @@ pub(super) fn plan(
 }
 
 /// Digest of `files`.
-pub(super) fn digest(files: &Projection) -> String {
+pub(in crate::controllers) fn digest(files: &Projection) -> String {
     Digest::of_canonical(&(&files.data, &files.binary_data)).to_string()
 }
 
 /// The files that `map` holds.
-pub(super) fn files_of(map: &ConfigMap) -> Projection {
+pub(in crate::controllers) fn files_of(map: &ConfigMap) -> Projection {
     let binary = map.binary_data.iter().flatten();
     Projection {
         data: map.data.clone().unwrap_or_default(),

@@ -1,14 +1,52 @@
-//! Reads, writes and deletes projected `ConfigMap`s.
+//! Projected `ConfigMap`s, for the namespace and rollout controllers: what they should hold, and reading and writing them.
 
-use confman_crds::{ConfigNamespace, PROJECTION_DIGEST, PROJECTION_OF};
+pub(super) mod plan;
+pub(super) mod source;
+
+use confman_crds::{ConfigNamespace, PROJECTION, PROJECTION_DIGEST, PROJECTION_OF};
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::{DeleteParams, PostParams, Preconditions};
+use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt as _};
 
-use super::plan::Write;
-use crate::error::Error;
+use self::plan::{Trouble, Write};
+use crate::error::{Error, is_forbidden};
 use crate::names::FIELD_MANAGER;
-use crate::runtime::context::{Context, Happened};
+use crate::runtime::context::{Context, Happened, PROJECTOR, let_in};
+
+/// Hex digits of a digest that go into a name.
+const SHORT_DIGEST: usize = 12;
+/// A name has at most 253 characters, of which a snapshot's suffix takes 17.
+const MAX_PREFIX: usize = 236;
+
+/// The first hex digits of `digest`.
+pub(super) fn short(digest: &str) -> String {
+    let hex = digest.trim_start_matches("sha256:");
+    hex.chars().take(SHORT_DIGEST).collect()
+}
+
+/// Name of the `ConfigMap` that keeps a copy of the content with `digest`. The nodes render only what is published now.
+pub(super) fn snapshot(projection: &str, digest: &str) -> String {
+    let prefix: String = projection.chars().take(MAX_PREFIX).collect();
+    format!("{}-rev-{}", prefix.trim_end_matches('.'), short(digest))
+}
+
+/// Whether `name` is that of a snapshot of `projection`.
+pub(super) fn is_snapshot(projection: &str, name: &str) -> bool {
+    let digest = name.strip_prefix(&snapshot(projection, ""));
+    digest.is_some_and(|hex| hex.len() == SHORT_DIGEST && hex.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
+/// The fix, if `error` is that RBAC keeps the operator from the `ConfigMap`s of `object`.
+pub(super) fn forbidden(error: Error, object: &ConfigNamespace, context: &Context) -> Result<Trouble, Error> {
+    if let Error::Kubernetes { source, .. } = &error
+        && let kube::Error::Api(answer) = source.as_ref()
+        && is_forbidden(source)
+    {
+        let fix = let_in(&object.namespace().unwrap_or_default(), &context.namespace, PROJECTOR);
+        return Ok(("Forbidden", format!("{fix} ({})", answer.message)));
+    }
+    Err(error)
+}
 
 /// The `ConfigMap` `name` beside `object`.
 pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context) -> Result<Option<ConfigMap>, Error> {
@@ -81,8 +119,25 @@ fn undone(name: &str) -> Happened {
     }
 }
 
+/// Deletes the `ConfigMap`s of `object` whose name `is_unused`.
+pub(super) async fn delete_own(
+    object: &ConfigNamespace,
+    is_unused: impl Fn(&str) -> bool,
+    context: &Context,
+) -> Result<(), Error> {
+    let api = context.api::<ConfigMap>(&object.namespace().unwrap_or_default());
+    let found = api.list_metadata(&ListParams::default().labels(PROJECTION)).await;
+    for map in found.map_err(Error::kubernetes("list ConfigMaps"))?.items {
+        let is_own = map.annotations().get(PROJECTION_OF) == Some(&object.name_any());
+        if is_own && is_unused(&map.name_any()) {
+            delete(&api, &map.name_any(), map.uid()).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Deletes it, if it is there.
-pub(super) async fn delete(api: &Api<ConfigMap>, name: &str, uid: Option<String>) -> Result<(), Error> {
+async fn delete(api: &Api<ConfigMap>, name: &str, uid: Option<String>) -> Result<(), Error> {
     let params = DeleteParams {
         preconditions: uid.map(|uid| Preconditions {
             uid: Some(uid),

@@ -6,11 +6,11 @@ use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery};
 use confman_crds::{ConfigNamespace, Projection as Spec};
 use confman_translate as translate;
 
-use crate::controllers::namespace::model::Trouble;
+use super::plan::Trouble;
 use crate::error::Error;
 
 /// The files as the cluster gives them, or why it does not.
-pub(super) async fn files(
+pub(in crate::controllers) async fn files(
     object: &ConfigNamespace,
     projection: &Spec,
     courier: &CourierClient,
@@ -39,7 +39,7 @@ pub(super) async fn files(
 }
 
 /// Why the `ConfigMap` `name` stays as it is, unless asking again may help.
-pub(super) fn refusal(name: &str, error: ClientError) -> Result<Trouble, Error> {
+pub(in crate::controllers) fn refusal(name: &str, error: ClientError) -> Result<Trouble, Error> {
     let Some(problem) = error.problem().filter(|_| !error.is_transient()) else {
         return Err(Error::node("read the published values")(error));
     };

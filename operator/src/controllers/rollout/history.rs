@@ -2,7 +2,18 @@
 
 use confman_api::projection::Publication;
 
-use super::model::revision;
+use super::facts::revision;
+
+/// How many log indexes a status lists.
+pub(super) const MAX_CHANGES: usize = 64;
+
+/// Adds the log indexes of `changes` to `indexes`, of which the newest stay.
+pub(super) fn remember<'a>(indexes: &mut Vec<i64>, changes: impl Iterator<Item = &'a Publication>) {
+    indexes.extend(changes.map(|found| revision(found.index)));
+    indexes.sort_unstable();
+    indexes.dedup();
+    indexes.drain(..indexes.len().saturating_sub(MAX_CHANGES));
+}
 
 /// The publications in a range of the log, oldest first.
 pub(super) struct History<'a>(Vec<&'a Publication>);

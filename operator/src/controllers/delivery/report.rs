@@ -1,0 +1,283 @@
+//! Sums up the progress of a namespace's rollouts and watch, for one change or for the newest content.
+
+use confman_crds::{
+    ConfigNamespaceStatus, DELIVERED, Delivery, DeliveryState as State, RolloutStatus, StageStatus, WatchProgress,
+    WorkloadStatus,
+};
+
+use crate::rollout_phase::{describe, good_revision, is_baking, rollout_blockers, rollout_failures, watch_blockers};
+use crate::runtime::conditions::{DeliveryReason as Reason, Wanted};
+
+const UNPROJECTED: &str = "no projected value changed, so nothing was restarted";
+const WITHHELD: &str = "its keys are secrets, which no ConfigMap holds, so no pod was given them";
+const PARTLY_WITHHELD: &str = "some of its keys are secrets, which no ConfigMap holds";
+const REPLACED: &str = "a later publish replaced it before its rollout had finished";
+const RESTORED: &str = "it has returned to the last good values";
+
+/// How far a change has come.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Report {
+    pub(crate) reason: Reason,
+    pub(crate) message: String,
+    pub(crate) workloads: Vec<Delivery>,
+}
+
+impl Report {
+    pub(super) fn new(reason: Reason, message: impl Into<String>) -> Self {
+        Self {
+            reason,
+            message: message.into(),
+            workloads: Vec::new(),
+        }
+    }
+
+    pub(crate) fn condition(&self) -> Wanted {
+        let status = if self.reason.is_delivered() { "True" } else { "False" };
+        Wanted::new(DELIVERED, status, self.reason.into(), &self.message)
+    }
+}
+
+/// A published request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Change {
+    /// Log index at which its values were written.
+    pub(crate) revision: i64,
+    pub(crate) origin: Origin,
+}
+
+/// Who wrote the values of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Own,
+    /// An earlier request did, and they are still live.
+    Earlier,
+    /// An earlier request did, and one of them has changed since.
+    EarlierAndReplaced,
+}
+
+impl Change {
+    fn is_replaced(self, replaced: &[i64], is_finished: bool) -> bool {
+        match self.origin {
+            Origin::Own => replaced.contains(&self.revision),
+            Origin::Earlier => false,
+            Origin::EarlierAndReplaced => !is_finished || replaced.contains(&self.revision),
+        }
+    }
+}
+
+/// How far the newest content of each rollout, and the watch, have come; none without any.
+pub(crate) fn of_namespace(status: &ConfigNamespaceStatus) -> Option<Report> {
+    summarise(status, None)
+}
+
+/// How far `change` has come; none if there is neither a rollout nor a watch that began before it.
+pub(crate) fn of_change(status: &ConfigNamespaceStatus, change: Change) -> Option<Report> {
+    summarise(status, Some(change))
+}
+
+fn summarise(status: &ConfigNamespaceStatus, change: Option<Change>) -> Option<Report> {
+    let mut findings = Findings::default();
+    for rollout in &status.rollouts {
+        findings.add_rollout(rollout, change);
+    }
+    if let Some(watch) = &status.watch_progress {
+        findings.add_watch(watch, change);
+    }
+    let reason = findings.all.iter().map(|(reason, _)| *reason).max()?;
+    let is_told = |found: Reason| found == reason || (found == Reason::Delivered && reason != Reason::Replaced);
+    // The worst first, and then where the change has arrived.
+    findings.all.sort_by_key(|(found, _)| std::cmp::Reverse(*found));
+    let told = findings.all.iter().filter(|(found, _)| is_told(*found));
+    let mut messages: Vec<_> = told.map(|(_, message)| message.as_str()).collect();
+    messages.dedup();
+    Some(Report {
+        reason,
+        message: messages.join("; "),
+        workloads: findings.workloads,
+    })
+}
+
+#[derive(Default)]
+struct Findings {
+    all: Vec<(Reason, String)>,
+    workloads: Vec<Delivery>,
+}
+
+impl Findings {
+    fn add(&mut self, reason: Reason, prefix: &str, items: impl IntoIterator<Item = String>) {
+        let items: Vec<_> = items.into_iter().collect();
+        if !items.is_empty() {
+            self.all.push((reason, format!("{prefix}{}", items.join("; "))));
+        }
+    }
+
+    fn note(&mut self, reason: Reason, message: &str) {
+        self.all.push((reason, message.to_owned()));
+    }
+
+    fn add_rollout(&mut self, rollout: &RolloutStatus, change: Option<Change>) {
+        let is_among = |indexes: &[i64]| change.is_some_and(|change| indexes.contains(&change.revision));
+        let is_finished = change.is_some_and(|change| change.revision <= good_revision(rollout));
+        if is_among(&rollout.withheld) {
+            return self.note(Reason::NotProjected, WITHHELD);
+        }
+        if change.is_some_and(|change| change.is_replaced(&rollout.replaced, is_finished)) {
+            return self.note(Reason::Replaced, REPLACED);
+        }
+        if is_finished && is_among(&rollout.unprojected) {
+            return self.note(Reason::Delivered, UNPROJECTED);
+        }
+        let is_queued = change.is_some_and(|change| rollout.revision < change.revision);
+        let mut shown = Vec::new();
+        for stage in &rollout.stages {
+            let workloads = stage.workloads.iter().map(|workload| match (is_finished, is_queued) {
+                (true, _) => finished(workload),
+                (_, true) => waiting(workload),
+                (false, false) => in_stage(rollout, stage, workload),
+            });
+            shown.extend(workloads.map(|workload| (stage.name.as_str(), workload)));
+        }
+        if !is_finished {
+            self.add(Reason::RolloutBlocked, "", rollout.blocked.clone());
+        }
+        if !is_finished && !is_queued {
+            self.add(Reason::RolloutFailed, "", rollout_failures(rollout));
+            self.add(Reason::RolloutBlocked, "", rollout_blockers(rollout));
+        }
+        if is_among(&rollout.partly_withheld) {
+            self.note(Reason::PartlyProjected, PARTLY_WITHHELD);
+        }
+        // Stages remember only the newest rollout.
+        if change.is_none() || is_among(&rollout.changes) {
+            let untested = rollout.stages.iter().filter(|stage| stage.untested);
+            self.add(
+                Reason::Untested,
+                "",
+                untested.map(|stage| format!("stage {} ran no pod", stage.name)),
+            );
+            self.add_crash_loops(rollout.stages.iter().flat_map(|stage| &stage.workloads));
+        }
+        let watched = if is_baking(rollout) {
+            Reason::Baking
+        } else {
+            Reason::Soaking
+        };
+        self.add_workloads(shown, watched);
+    }
+
+    fn add_watch(&mut self, watch: &WatchProgress, change: Option<Change>) {
+        if change.is_some_and(|change| change.revision <= watch.first_revision && change.origin == Origin::Own) {
+            return;
+        }
+        let revision = change.map_or(watch.revision, |change| change.revision);
+        let is_finished = revision <= watch.delivered_revision;
+        if change.is_some_and(|change| change.is_replaced(&watch.replaced, is_finished)) {
+            return self.note(Reason::Replaced, REPLACED);
+        }
+        let is_current = change.is_none() || (!is_finished && revision <= watch.revision);
+        let shown = watch.workloads.iter().map(|workload| match (is_current, is_finished) {
+            (true, _) => workload.clone(),
+            (false, true) => finished(workload),
+            (false, false) => waiting(workload),
+        });
+        self.add_workloads(shown.map(|workload| ("watch", workload)).collect(), Reason::Baking);
+        if is_current {
+            self.add(Reason::RolloutFailed, "", watch.failure.clone());
+            self.add(Reason::RolloutBlocked, "", watch_blockers(watch));
+        }
+        if change.is_none() || revision == watch.delivered_revision {
+            self.add_crash_loops(&watch.workloads);
+        }
+        if !watch.workloads.is_empty() && watch.workloads.iter().all(|workload| workload.desired == 0) {
+            self.note(Reason::Untested, "no watched workload has a pod");
+        }
+        match (is_finished, is_current) {
+            (true, _) if watch.workloads.is_empty() => self.note(Reason::Delivered, "no check has failed"),
+            (false, true) => self.note(Reason::Baking, "watching until the bake ends"),
+            (false, false) => self.note(Reason::Queued, "waiting for its turn"),
+            (true, _) => {}
+        }
+    }
+
+    fn add_crash_loops<'a>(&mut self, workloads: impl IntoIterator<Item = &'a WorkloadStatus>) {
+        let crashes = workloads.into_iter().filter_map(|it| {
+            let crash = it.crash_loop.as_ref()?;
+            Some(format!("{:?} {}: {crash}", it.kind, it.name))
+        });
+        self.add(
+            Reason::CrashLooping,
+            "no change is being rolled out, so nothing is undone: ",
+            crashes,
+        );
+    }
+
+    /// `watched` is the reason while pods have the change and are still watched.
+    fn add_workloads(&mut self, workloads: Vec<(&str, WorkloadStatus)>, watched: Reason) {
+        let in_state = |state| {
+            let found = workloads.iter().filter(move |(_, workload)| workload.state == state);
+            found.map(|(_, workload)| describe(workload))
+        };
+        let (unready, waiting_for, watching) = match watched == Reason::Baking {
+            true => (watched, "waiting for ", "baking in "),
+            false => (Reason::RollingOut, "restarting ", "soaking in "),
+        };
+        self.add(unready, waiting_for, in_state(State::RollingOut));
+        self.add(watched, watching, in_state(State::Soaking));
+        self.add(Reason::Delivered, "delivered to ", in_state(State::Delivered));
+        if in_state(State::Waiting).next().is_some() {
+            self.note(Reason::Queued, "waiting for its turn");
+        }
+        self.workloads
+            .extend(workloads.into_iter().map(|(stage, workload)| Delivery {
+                stage: stage.to_owned(),
+                kind: workload.kind,
+                name: workload.name,
+                state: workload.state,
+                updated: workload.updated,
+                desired: workload.desired,
+                message: workload.message,
+            }));
+    }
+}
+
+fn with(workload: &WorkloadStatus, state: State, updated: i32, message: Option<String>) -> WorkloadStatus {
+    WorkloadStatus {
+        state,
+        updated,
+        message,
+        ..workload.clone()
+    }
+}
+
+/// `workload` for a change whose rollout is over, whatever a later one does to it.
+fn finished(workload: &WorkloadStatus) -> WorkloadStatus {
+    let message = workload.message.clone().filter(|_| workload.desired == 0);
+    with(workload, State::Delivered, workload.desired, message)
+}
+
+fn waiting(workload: &WorkloadStatus) -> WorkloadStatus {
+    with(workload, State::Waiting, 0, None)
+}
+
+/// `workload` for the content that is being rolled out.
+fn in_stage(rollout: &RolloutStatus, stage: &StageStatus, workload: &WorkloadStatus) -> WorkloadStatus {
+    if stage.digest != rollout.digest {
+        return match stage.failure {
+            Some(_) if stage.restart.is_none() => with(workload, State::Failed, 0, Some(RESTORED.to_owned())),
+            Some(_) => with(
+                workload,
+                State::Failed,
+                0,
+                Some("it returns to the last good values".to_owned()),
+            ),
+            None => waiting(workload),
+        };
+    }
+    match workload.state {
+        State::Delivered if is_baking(rollout) => WorkloadStatus {
+            state: State::Soaking,
+            ..workload.clone()
+        },
+        State::Waiting | State::RollingOut | State::Soaking | State::Delivered | State::Failed => workload.clone(),
+    }
+}

@@ -1,0 +1,201 @@
+//! What requests and `ConfigSet`s report for a given progress.
+
+use std::collections::BTreeMap;
+
+use confman_crds::{DELIVERED, RolloutStatus};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use serde_json::{Value, json};
+use strum::VariantArray as _;
+
+use super::*;
+
+const TIME: &str = "2026-01-01T00:00:00Z";
+
+/// Revision 5 has finished its rollout, and 7 is in the canary.
+fn namespace(state: &str, message: Option<&str>) -> ConfigNamespaceStatus {
+    let workload = |name, state, message| json!([{"kind": "Deployment", "name": name, "state": state, "updated": 2, "desired": 2, "message": message}]);
+    let failure = (state == "Failed").then_some("stage canary failed");
+    let stages = json!([
+        {"name": "canary", "configMapName": "shop-canary", "digest": "b", "revision": 7, "deliveredRevision": 5, "restart": "7-b",
+            "failure": failure, "workloads": workload("shop-canary", state, message)},
+        {"name": "main", "configMapName": "shop", "digest": "a", "revision": 5, "deliveredRevision": 5,
+            "workloads": workload("shop", "Delivered", None)}]);
+    let rollout = json!({"configMapName": "shop", "digest": "b", "revision": 7, "firstRevision": 3, "changes": [7],
+        "lastGood": {"digest": "a", "revision": 5}, "stages": stages});
+    serde_json::from_value(json!({"rollouts": [rollout]})).expect("a status")
+}
+
+/// Revision 7 has finished its rollout too.
+fn finished() -> ConfigNamespaceStatus {
+    let mut status = namespace("Delivered", None);
+    let rollout = &mut status.rollouts[0];
+    rollout.last_good = serde_json::from_value(json!({"digest": "b", "revision": 7})).expect("content");
+    for stage in &mut rollout.stages {
+        (stage.digest, stage.restart) = ("b".to_owned(), None);
+    }
+    status
+}
+
+fn report(revision: i64, origin: Origin, status: &ConfigNamespaceStatus) -> Option<Report> {
+    of_request(Some(Change { revision, origin }), "shop", status, None)
+}
+
+fn reason(revision: i64, mut status: ConfigNamespaceStatus, edit: fn(&mut RolloutStatus)) -> Reason {
+    edit(&mut status.rollouts[0]);
+    report(revision, Origin::Own, &status).expect("a report").reason
+}
+
+#[test]
+fn a_change_reports_its_own_rollout_only() {
+    for (revision, state, message, expected) in [
+        (3, "Soaking", None, None),
+        (
+            5,
+            "Failed",
+            Some("pod p"),
+            Some("Delivered [Delivered, Delivered]: delivered to Deployment shop-canary (2/2); Deployment shop (2/2)"),
+        ),
+        (
+            7,
+            "RollingOut",
+            Some("pod p: not ready"),
+            Some("RollingOut [RollingOut, Waiting]: restarting Deployment shop-canary (2/2): pod p: not ready"),
+        ),
+        (
+            7,
+            "Soaking",
+            None,
+            Some("Soaking [Soaking, Waiting]: soaking in Deployment shop-canary (2/2)"),
+        ),
+        (
+            7,
+            "Failed",
+            Some("pod p"),
+            Some("RolloutFailed [Failed, Waiting]: stage canary failed"),
+        ),
+        (
+            7,
+            "Waiting",
+            Some("it is paused"),
+            Some("RolloutBlocked [Waiting, Waiting]: Deployment shop-canary (2/2): it is paused"),
+        ),
+        (
+            9,
+            "Failed",
+            Some("pod p"),
+            Some("Queued [Waiting, Waiting]: waiting for its turn"),
+        ),
+    ] {
+        let said = report(revision, Origin::Own, &namespace(state, message)).map(|report| {
+            let states: Vec<_> = report.workloads.iter().map(|workload| workload.state).collect();
+            format!("{:?} {states:?}: {}", report.reason, report.message)
+        });
+        assert_eq!(said.as_deref(), expected);
+    }
+}
+
+#[test]
+fn only_trouble_of_its_own_projection_blocks_a_change() {
+    let projected = |reason: &str| {
+        let condition = json!([{"type": "Projected", "status": "False", "reason": reason, "message": "", "lastTransitionTime": TIME}]);
+        ConfigNamespaceStatus {
+            conditions: serde_json::from_value(condition).expect("conditions"),
+            ..namespace("Soaking", None)
+        }
+    };
+    assert_eq!(reason(7, projected("NameTaken"), |_| ()), Reason::Soaking);
+    assert_eq!(reason(7, projected("Forbidden"), |_| ()), Reason::RolloutBlocked);
+    let too_large = |rollout: &mut RolloutStatus| rollout.blocked = Some("over 1 MiB".to_owned());
+    assert_eq!(reason(9, projected("TooLarge"), too_large), Reason::RolloutBlocked);
+    assert_eq!(reason(5, projected("TooLarge"), too_large), Reason::Delivered);
+}
+
+#[test]
+fn a_change_that_no_pod_got_is_not_reported_as_running_in_them() {
+    assert_eq!(reason(6, finished(), |it| it.replaced = vec![6]), Reason::Replaced);
+    assert_eq!(reason(6, finished(), |it| it.withheld = vec![6]), Reason::NotProjected);
+    let with_secret = |it: &mut RolloutStatus| it.partly_withheld = vec![7];
+    assert_eq!(reason(7, finished(), with_secret), Reason::PartlyProjected);
+    assert_eq!(reason(7, namespace("Soaking", None), with_secret), Reason::Soaking);
+    let mut status = finished();
+    status.rollouts[0].unprojected = vec![6];
+    let unprojected = report(6, Origin::Own, &status).expect("a report");
+    assert_eq!(
+        (unprojected.reason, unprojected.workloads),
+        (Reason::Delivered, Vec::new())
+    );
+}
+
+#[test]
+fn a_retry_is_replaced_with_the_change_that_it_repeats() {
+    let mut status = finished();
+    status.rollouts[0].replaced = vec![6];
+    for (revision, origin, expected) in [
+        (6, Origin::EarlierAndReplaced, Reason::Replaced),
+        (i64::MAX, Origin::EarlierAndReplaced, Reason::Replaced),
+        (6, Origin::Earlier, Reason::Delivered),
+        (5, Origin::EarlierAndReplaced, Reason::Delivered),
+        (3, Origin::Earlier, Reason::Delivered),
+    ] {
+        let reason = report(revision, origin, &status).map(|report| report.reason);
+        assert_eq!(reason, Some(expected), "{revision} {origin:?}");
+    }
+}
+
+#[test]
+fn a_crash_loop_after_the_bake_takes_back_delivered_until_it_ends() {
+    let (healthy, mut crashing) = (finished(), finished());
+    crashing.rollouts[0].stages[1].workloads[0].crash_loop = Some("pod p: crash-looping".to_owned());
+    let change = Change {
+        revision: 7,
+        origin: Origin::Own,
+    };
+    let mut stored = None;
+    for (status, expected) in [
+        (&healthy, Reason::Delivered),
+        (&crashing, Reason::CrashLooping),
+        (&healthy, Reason::Delivered),
+    ] {
+        stored = of_request(Some(change), "shop", status, stored);
+        assert_eq!(stored.as_ref().map(|report| report.reason), Some(expected));
+    }
+}
+
+#[test]
+fn a_config_set_whose_edit_waits_is_not_delivered() {
+    let status = |generation: i64| -> ConfigSetStatus {
+        let status = json!({"request": "shop-1", "observedGeneration": generation, "conditions": [{"type": DELIVERED,
+            "status": "True", "reason": DELIVERED, "message": "", "lastTransitionTime": TIME}]});
+        serde_json::from_value(status).expect("a status")
+    };
+    assert!(kept(&status(1), &status(1)).is_some());
+    assert_eq!(kept(&status(1), &status(2)), None);
+}
+
+/// Argo CD and Flux evaluate these with the rules in `manifests/gitops`: `make gitops`.
+#[test]
+fn the_committed_rollout_conditions_for_gitops_tools_are_current() {
+    let at = Time(jiff::Timestamp::UNIX_EPOCH);
+    let conditions_of = |reason: Reason| -> (&str, Value) {
+        let mut status = ConfigSetStatus {
+            observed_generation: Some(1),
+            conditions: conditions::merge(&[], &conditions::ready("Published", "it is live"), Some(1), &at),
+            ..ConfigSetStatus::default()
+        };
+        show(Some(Report::new(reason, "details of the rollout")), &[], &mut status);
+        assert_eq!(
+            conditions::is_true(&status.conditions, "Stalled"),
+            reason.needs_attention()
+        );
+        for condition in &mut status.conditions {
+            condition.last_transition_time = at.clone();
+        }
+        (reason.into(), json!(status.conditions))
+    };
+    let reasons = Reason::VARIANTS.iter().filter(|reason| **reason != Reason::Undone);
+    let all: BTreeMap<_, _> = reasons.copied().map(conditions_of).collect();
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
+    insta::with_settings!({snapshot_path => folder, prepend_module_to_snapshot => false}, {
+        insta::assert_yaml_snapshot!("rollouts", all);
+    });
+}

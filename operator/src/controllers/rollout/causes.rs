@@ -1,0 +1,80 @@
+//! Adds to a workload the causes that Kubernetes reports only in Events: volumes, networks, probes and refused pods.
+
+use k8s_openapi::api::core::v1::Event;
+use kube::Api;
+use kube::api::ListParams;
+
+use super::facts::{Pod, PodState, Workload};
+use super::pod::detailed;
+
+/// Warnings about a pod whose containers cannot be created.
+const POD_OBSTACLES: [&str; 5] = [
+    "FailedMount",
+    "FailedAttachVolume",
+    "FailedMapVolume",
+    "FailedCreatePodSandBox",
+    "NetworkNotReady",
+];
+
+/// Explains one waiting pod, one that has exited, and missing ones. Events are a help, so a failure to read them is ignored.
+pub(super) async fn explain(workload: &mut Workload, events: &Api<Event>) {
+    let pods = workload.pods.as_deref_mut().unwrap_or_default();
+    // The newest one has the content that is rolled out.
+    pods.sort_by_key(|pod| std::cmp::Reverse(pod.created));
+    if let Some(pod) = pods.iter_mut().find(|pod| pod.state == PodState::Waiting) {
+        explain_waiting(pod, &list(events, &pod.uid).await);
+    }
+    let has_exited = |pod: &&mut Pod| pod.exit.is_some() && pod.state != PodState::Ready;
+    if let Some(pod) = pods.iter_mut().find(has_exited) {
+        explain_exit(pod, &list(events, &pod.uid).await);
+    }
+    let lacks_pods = usize::try_from(workload.desired).is_ok_and(|desired| pods.len() < desired);
+    if lacks_pods && workload.create_error.is_none() && pods.iter().all(|pod| pod.is_ready) {
+        let events = list(events, &workload.uid).await;
+        let last = events
+            .iter()
+            .rfind(|event| has_reason(event, &["FailedCreate", "SuccessfulCreate"]));
+        let failed = last.filter(|event| has_reason(event, &["FailedCreate"]));
+        workload.create_error = failed.map(|event| detailed("FailedCreate", event.message.as_deref()));
+    }
+}
+
+/// The Events about an object, oldest first.
+async fn list(events: &Api<Event>, uid: &str) -> Vec<Event> {
+    let about = ListParams::default().fields(&format!("involvedObject.uid={uid}"));
+    let found = events.list(&about).await;
+    let found = found.inspect_err(|error| tracing::debug!(%error, "cannot list Events"));
+    let mut found = found.map(|list| list.items).unwrap_or_default();
+    found.sort_by_key(|event| event.last_timestamp.as_ref().map(|at| at.0));
+    found
+}
+
+fn has_reason(event: &Event, reasons: &[&str]) -> bool {
+    event.reason.as_deref().is_some_and(|reason| reasons.contains(&reason))
+}
+
+fn explain_waiting(pod: &mut Pod, events: &[Event]) {
+    if let Some(event) = events.iter().rfind(|event| has_reason(event, &POD_OBSTACLES)) {
+        let cause = detailed(event.reason.as_deref().unwrap_or_default(), event.message.as_deref());
+        pod.why = format!("{}: {cause}", pod.why);
+    }
+}
+
+/// The output of a probe is left out: it may quote secrets, and this goes into the audit log.
+fn explain_exit(pod: &mut Pod, events: &[Event]) {
+    let kills = events.iter().filter(|event| has_reason(event, &["Killing"]));
+    let messages: Vec<_> = kills.filter_map(|event| event.message.as_deref()).collect();
+    let is_named = |probe: &&str| {
+        messages
+            .iter()
+            .any(|message| message.contains(&format!("failed {probe}")))
+    };
+    if let Some(probe) = ["liveness probe", "startup probe"].into_iter().find(is_named) {
+        for why in [&mut pod.why]
+            .into_iter()
+            .chain(pod.exit.as_mut().map(|exit| &mut exit.why))
+        {
+            *why = format!("{why}, after it failed its {probe}");
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! Decides from Prometheus results whether a change is healthy.
+//!
+//! Only consecutive breaches of a check that passed before the change are evidence against it. Missing data, errors and
+//! checks that were failing already block instead.
+
+use std::collections::BTreeMap;
+
+use confman_api::ids::Period;
+use confman_api::safeguards::{CheckRule, Threshold};
+use confman_crds::{CheckState, CheckStatus};
+use jiff::{SignedDuration, Timestamp};
+
+use super::facts::{Actions, Facts, elapsed, time};
+use super::health::{Signal, grace};
+use crate::runtime::prometheus::Query;
+
+/// Time between two evaluations of a check.
+const INTERVAL: SignedDuration = SignedDuration::from_secs(10);
+/// Consecutive breaches that fail a check.
+const MAX_BREACHES: i32 = 3;
+/// Breaches in all from which a check that never fails is reported as blocking.
+const UNSTABLE: i32 = 2 * MAX_BREACHES;
+/// How far before a change a breach counts as failing already.
+const BASELINE: SignedDuration = SignedDuration::from_mins(1);
+/// How long a check may give no result before that breaks the soak, and an error before it blocks.
+const TOLERATED: SignedDuration = SignedDuration::from_secs(20);
+/// A longer time between two evaluations, as when the operator was down, breaks the soak.
+const MAX_GAP: SignedDuration = SignedDuration::from_mins(1);
+
+/// What all checks of a stage or watch say.
+pub(super) struct Outcome {
+    pub(super) signal: Signal,
+    /// The evidence against the change.
+    pub(super) failure: Option<String>,
+    /// Why a person has to act.
+    pub(super) blocked: Option<String>,
+}
+
+/// Evaluates those of `rules` that are due, for a change that pods got at `started`.
+pub(super) fn assess(
+    statuses: &mut Vec<CheckStatus>,
+    rules: &BTreeMap<String, CheckRule>,
+    started: Timestamp,
+    deadline: Period,
+    facts: &Facts,
+    actions: &mut Actions,
+) -> Outcome {
+    *statuses = rules
+        .iter()
+        .map(|(name, rule)| status_of(statuses, name, rule))
+        .collect();
+    let mut outcome = Outcome {
+        signal: Signal::Healthy,
+        failure: None,
+        blocked: None,
+    };
+    for (status, rule) in statuses.iter_mut().zip(rules.values()) {
+        let evaluated = evaluate(status, rule, started, facts, actions);
+        let lasted = elapsed(&mut status.since, facts.now);
+        let signal = match status.state {
+            CheckState::Passing => Signal::Healthy,
+            CheckState::NoData | CheckState::Error if lasted < TOLERATED => Signal::Unconfirmed,
+            CheckState::Pending | CheckState::Breaching | CheckState::NoData | CheckState::Error => Signal::Broken,
+        };
+        outcome.signal = outcome.signal.max(signal).max(evaluated);
+        outcome.failure = outcome.failure.or_else(|| failure(status, rule));
+        outcome.blocked = outcome.blocked.or_else(|| blocked(status, rule, lasted, deadline));
+    }
+    outcome
+}
+
+/// The status of a check; a new one if its rule has changed.
+fn status_of(all: &[CheckStatus], name: &str, rule: &CheckRule) -> CheckStatus {
+    let threshold = rule.threshold.to_string();
+    let is_same = |it: &&CheckStatus| it.name == name && it.query == rule.query && it.threshold == threshold;
+    all.iter().find(is_same).cloned().unwrap_or_else(|| CheckStatus {
+        name: name.to_owned(),
+        query: rule.query.clone(),
+        threshold,
+        ..CheckStatus::default()
+    })
+}
+
+/// Records the check's result if it is due. The signal is about the evaluation itself, not about its result.
+fn evaluate(
+    status: &mut CheckStatus,
+    rule: &CheckRule,
+    started: Timestamp,
+    facts: &Facts,
+    actions: &mut Actions,
+) -> Signal {
+    let age = time(status.checked_at.as_ref()).map(|at| facts.now.duration_since(at));
+    if let Some(age) = age.filter(|age| *age < INTERVAL) {
+        actions.requeue_within((INTERVAL - age).unsigned_abs());
+        return Signal::Healthy;
+    }
+    let mut sample = |start, end| {
+        let promql = rule.query.clone();
+        let query = Query { promql, start, end };
+        let found = facts.samples.get(&query);
+        actions.needs.queries.extend(found.is_none().then_some(query));
+        found
+    };
+    // Prometheus keeps the past, so the baseline can be read at any time after the change.
+    let baseline = status.failed_before.is_none().then(|| {
+        let start = started.checked_sub(BASELINE).unwrap_or(started);
+        sample(start, started)
+    });
+    let result = match (baseline, sample(facts.now, facts.now)) {
+        (Some(None), _) | (_, None) => return Signal::Unconfirmed,
+        (Some(Some(error @ Err(_))), _) => error,
+        (Some(Some(Ok(before))), Some(result)) => {
+            status.failed_before = Some(before.iter().any(|value| rule.threshold.is_breached_by(*value)));
+            result
+        }
+        (None, Some(result)) => result,
+    };
+    let has_gap = age.is_some_and(|age| age > MAX_GAP);
+    if has_gap {
+        status.breaches = 0;
+    }
+    record(status, rule, result, facts.now);
+    actions.requeue_within(INTERVAL.unsigned_abs());
+    if has_gap { Signal::Broken } else { Signal::Healthy }
+}
+
+fn record(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, String>, now: Timestamp) {
+    // A ratio without traffic is NaN.
+    let values = result.iter().flatten().copied().filter(|value| !value.is_nan());
+    let worst = match rule.threshold {
+        Threshold::Max(_) => values.reduce(f64::max),
+        Threshold::Min(_) => values.reduce(f64::min),
+    };
+    let state = match worst {
+        Some(value) if rule.threshold.is_breached_by(value) => CheckState::Breaching,
+        Some(_) => CheckState::Passing,
+        None if result.is_ok() => CheckState::NoData,
+        None => CheckState::Error,
+    };
+    if state != status.state {
+        status.since = Some(now.to_string());
+    }
+    let is_breach = state == CheckState::Breaching;
+    status.breaches = if is_breach {
+        status.breaches.saturating_add(1)
+    } else {
+        0
+    };
+    status.total_breaches = status.total_breaches.saturating_add(is_breach.into());
+    status.value = worst.map(|value| value.to_string());
+    status.error = result.as_ref().err().cloned();
+    (status.state, status.checked_at) = (state, Some(now.to_string()));
+}
+
+fn breach(status: &CheckStatus, rule: &CheckRule) -> String {
+    let side = match rule.threshold {
+        Threshold::Max(_) => "above",
+        Threshold::Min(_) => "below",
+    };
+    let value = status.value.as_deref().unwrap_or_default();
+    format!("is {value}, {side} {}", rule.threshold)
+}
+
+fn describe(status: &CheckStatus, what: &str) -> String {
+    format!("check {} {what} (query: {})", status.name, status.query)
+}
+
+fn failure(status: &CheckStatus, rule: &CheckRule) -> Option<String> {
+    let has_failed = status.breaches >= MAX_BREACHES && status.failed_before == Some(false);
+    has_failed.then(|| {
+        describe(
+            status,
+            &format!("{}, {MAX_BREACHES} times in a row", breach(status, rule)),
+        )
+    })
+}
+
+fn blocked(status: &CheckStatus, rule: &CheckRule, lasted: SignedDuration, deadline: Period) -> Option<String> {
+    // New pods have no rate until their second scrape, and a fix takes a moment to show.
+    let is_overdue = lasted > grace(deadline);
+    let what = match status.state {
+        CheckState::Error if lasted >= TOLERATED => {
+            format!("cannot be evaluated: {}", status.error.as_deref().unwrap_or_default())
+        }
+        CheckState::NoData if is_overdue => "has no data".to_owned(),
+        CheckState::Breaching if status.failed_before == Some(true) && is_overdue => {
+            format!("{}, and was failing before the change", breach(status, rule))
+        }
+        CheckState::Breaching if status.breaches < MAX_BREACHES && status.total_breaches >= UNSTABLE => {
+            format!("{}, and keeps breaching now and then", breach(status, rule))
+        }
+        CheckState::Pending | CheckState::Passing | CheckState::Breaching | CheckState::NoData | CheckState::Error => {
+            return None;
+        }
+    };
+    Some(describe(status, &what))
+}

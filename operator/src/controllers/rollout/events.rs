@@ -1,0 +1,63 @@
+//! The Kubernetes Events that follow from a change of progress.
+
+use confman_crds::{RolloutStatus, StageStatus, WatchProgress};
+
+use crate::rollout_phase::{Phase, phase, rollout_blockers, watch_blockers};
+use crate::runtime::context::Happened;
+
+fn event(reason: &str, action: String, note: String) -> Happened {
+    Happened {
+        is_warning: !matches!(reason, "StageStarted" | "StagePassed" | "RolloutFinished"),
+        reason: reason.to_owned(),
+        action,
+        note,
+    }
+}
+
+/// One for each stage that has begun, failed, passed or returned, and for a rollout that is blocked or has finished.
+pub(super) fn of_rollout(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Happened> {
+    let (name, revision) = (&new.config_map_name, new.revision);
+    let mut events = Vec::new();
+    for stage in &new.stages {
+        let is_same = |before: &&StageStatus| before.config_map_name == stage.config_map_name;
+        let Some(before) = old.stages.iter().find(is_same) else {
+            continue;
+        };
+        let action = || format!("Roll out revision {revision} to {}", stage.config_map_name);
+        if let (Some(failure), None) = (&stage.failure, &before.failure) {
+            events.push(event("RolloutFailed", action(), failure.clone()));
+        }
+        let about = format!("stage {} of {name} at revision {}", stage.name, stage.revision);
+        let (reason, note) = match &stage.restart {
+            restart if *restart == before.restart => continue,
+            Some(_) if stage.digest == new.digest => ("StageStarted", format!("restarting {about}")),
+            Some(_) => ("StageRestored", format!("returning to the last good values: {about}")),
+            None if stage.digest == new.digest => ("StagePassed", format!("{about} has passed")),
+            None => continue,
+        };
+        events.push(event(reason, action(), note));
+    }
+    let action = format!("Roll out revision {revision} of {name}");
+    match (phase(old), phase(new)) {
+        (Phase::Running, Phase::Blocked) => {
+            events.push(event("RolloutBlocked", action, rollout_blockers(new).join("; ")))
+        }
+        (Phase::Running, Phase::Complete) => {
+            let note = format!("all stages of {name} run revision {revision}");
+            events.push(event("RolloutFinished", action, note));
+        }
+        _ => {}
+    }
+    events
+}
+
+/// One for a watch that has failed or is blocked.
+pub(super) fn of_watch(old: &WatchProgress, new: &WatchProgress) -> Option<Happened> {
+    let action = format!("Watch revision {}", new.revision);
+    if let (Some(failure), None) = (&new.failure, &old.failure) {
+        return Some(event("RolloutFailed", action, failure.clone()));
+    }
+    let blockers = watch_blockers(new);
+    (!blockers.is_empty() && watch_blockers(old).is_empty())
+        .then(|| event("RolloutBlocked", action, blockers.join("; ")))
+}

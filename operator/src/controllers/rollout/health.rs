@@ -1,0 +1,373 @@
+//! Decides from the pods of a workload whether a change is healthy there.
+//!
+//! A workload fails only on evidence from a pod that ran the change. Whatever keeps pods from running blocks it instead.
+
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use confman_api::ids::Period;
+use confman_crds::{DeliveryState as State, ReadyPods, WorkloadRef, WorkloadStatus};
+use jiff::{SignedDuration, Timestamp};
+
+use super::facts::{Actions, Pod, PodState, Workload, duration, elapsed, time};
+
+/// Restarts and losses of readiness at which a workload fails.
+const MAX_INTERRUPTIONS: i32 = 3;
+/// Pods that lose readiness within this time of each other count as one interruption.
+const ONE_INTERRUPTION: SignedDuration = SignedDuration::from_secs(30);
+/// How long an obstacle may last before it is reported as blocking: adding a node takes about this long.
+const OBSTACLE_GRACE: Period = Period::from_secs(120);
+/// A pod that is unready for no longer than this does not make its workload unhealthy.
+const BRIEFLY_UNREADY: SignedDuration = SignedDuration::from_mins(1);
+/// Time between two polls of pods that are being replaced.
+const ROLLING_POLL: Duration = Duration::from_secs(2);
+/// Time between two polls of pods that soak or bake.
+pub(super) const SOAK_POLL: Duration = Duration::from_secs(5);
+/// How long a failure must be gone before it is cleared: a crash-looping pod is ready now and then.
+pub(super) const RECOVERY: Period = Period::from_secs(60);
+
+/// Stands for each workload while none of them exists: GitOps tools install an application only once its configuration is
+/// healthy.
+pub(super) static NOT_INSTALLED: LazyLock<Workload> = LazyLock::new(|| Workload {
+    is_observed: true,
+    pods: Some(Vec::new()),
+    ..Workload::default()
+});
+
+/// What an observation means for the clock of a soak or bake. The worst of several counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Signal {
+    Healthy,
+    /// The clock keeps running, but neither starts nor ends.
+    Unconfirmed,
+    /// The clock starts anew.
+    Broken,
+}
+
+impl Signal {
+    /// Updates the clock that runs `since`, and tells whether it has now run for `period`.
+    pub(super) fn has_lasted(
+        self,
+        period: Period,
+        since: &mut Option<String>,
+        now: Timestamp,
+        actions: &mut Actions,
+    ) -> bool {
+        match self {
+            Self::Broken => *since = None,
+            Self::Unconfirmed => {}
+            Self::Healthy => {
+                let left = duration(period) - elapsed(since, now);
+                if !left.is_positive() {
+                    return true;
+                }
+                actions.requeue_within(left.unsigned_abs());
+            }
+        }
+        false
+    }
+}
+
+/// Which pods run a change, and how long they may take.
+pub(super) struct Scope<'a> {
+    /// The restart annotation of those pods; none if all pods run it.
+    pub(super) restart: Option<&'a str>,
+    /// Whether a pod without that annotation ran the change too, in a container that started again.
+    pub(super) has_reloaded: &'a dyn Fn(&Pod) -> bool,
+    pub(super) deadline: Period,
+    pub(super) now: Timestamp,
+}
+
+impl Scope<'_> {
+    /// The pods of `workload` that have the change and are not being deleted.
+    pub(super) fn pods<'w>(&self, workload: &'w Workload) -> Vec<&'w Pod> {
+        let has_change = |pod: &&Pod| self.restart.is_none() || pod.restart.as_deref() == self.restart;
+        let pods = workload.pods().iter().filter(has_change);
+        pods.filter(|pod| pod.state != PodState::Terminating).collect()
+    }
+
+    fn is_restarted(&self, workload: &Workload) -> bool {
+        self.restart.is_none() || workload.restart.as_deref() == self.restart
+    }
+}
+
+/// How long something that is no fault of the change may last before it blocks.
+pub(super) fn grace(deadline: Period) -> SignedDuration {
+    duration(deadline.min(OBSTACLE_GRACE))
+}
+
+/// The status of the workload `name` among `all`, or a new one.
+pub(super) fn status_of(all: &[WorkloadStatus], name: &WorkloadRef) -> WorkloadStatus {
+    let found = all.iter().find(|it| it.kind == name.kind && it.name == name.name);
+    found.cloned().unwrap_or_else(|| WorkloadStatus {
+        kind: name.kind,
+        name: name.name.clone(),
+        state: State::RollingOut,
+        updated: 0,
+        desired: 0,
+        message: None,
+        was_healthy: false,
+        was_down: false,
+        interruptions: 0,
+        interrupted_at: None,
+        ready_pods: None,
+        crash_loop: None,
+        template: None,
+        unready_since: None,
+        denial: None,
+    })
+}
+
+/// Forgets what the pods did with the previous content.
+pub(super) fn reset(status: &mut WorkloadStatus) {
+    (status.interruptions, status.interrupted_at, status.ready_pods) = (0, None, None);
+    (status.unready_since, status.crash_loop) = (None, None);
+}
+
+/// Whether `pod` is unwell by its own doing.
+pub(super) fn is_failing(pod: &Pod, now: Timestamp) -> bool {
+    pod.state == PodState::Crashing || (is_unready(pod) && now.duration_since(pod.changed) > BRIEFLY_UNREADY)
+}
+
+/// Whether no other rollout is under way, and a failure from now on would be new.
+pub(super) fn is_healthy(workload: &Workload, now: Timestamp) -> bool {
+    is_settled(workload) && !is_down(workload) && !workload.pods().iter().any(|pod| is_failing(pod, now))
+}
+
+pub(super) fn is_settled(workload: &Workload) -> bool {
+    workload.is_observed && workload.updated >= workload.total
+}
+
+pub(super) fn is_down(workload: &Workload) -> bool {
+    workload.desired > 0 && !workload.pods().iter().any(|pod| pod.state == PodState::Ready)
+}
+
+/// Why a failure of `workload` says nothing about the change.
+pub(super) fn other_cause(status: &WorkloadStatus, workload: &Workload) -> Option<&'static str> {
+    if !status.was_healthy {
+        Some("the workload was unhealthy before")
+    } else if status.template.as_ref() != Some(&workload.template) {
+        Some("its pod template was changed during the rollout")
+    } else {
+        None
+    }
+}
+
+/// Records a workload in which no change is watched.
+pub(super) fn record_idle(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
+    let crash_loop = status.crash_loop.take();
+    reset(status);
+    (status.state, status.desired, status.message) = match workload {
+        Ok(workload) => {
+            let crashing = workload.pods().iter().find(|pod| pod.state == PodState::Crashing);
+            status.crash_loop = workload.pods.as_ref().map_or(crash_loop, |_| crashing.map(describe));
+            (State::Delivered, workload.desired, without_pods(workload))
+        }
+        Err(why) => (State::Waiting, 0, Some(why.clone())),
+    };
+    (status.updated, status.was_healthy, status.was_down) = (status.desired, false, false);
+    (status.template, status.denial) = (None, None);
+}
+
+/// Updates `status` from the pods of `workload`, or from why it is unusable.
+pub(super) fn assess(
+    status: &mut WorkloadStatus,
+    workload: Result<&Workload, &String>,
+    scope: &Scope<'_>,
+    actions: &mut Actions,
+) -> Signal {
+    actions.requeue_within(SOAK_POLL);
+    let workload = match workload {
+        Ok(workload) if workload.pods.is_none() => return Signal::Unconfirmed,
+        Ok(workload) => workload,
+        Err(why) => {
+            (status.state, status.updated, status.message) = (State::Waiting, 0, Some(why.clone()));
+            (status.ready_pods, status.unready_since) = (None, None);
+            return Signal::Broken;
+        }
+    };
+    let is_replaced = count_progress(status, workload, scope);
+    let pods = scope.pods(workload);
+    if let Some(why) = failure(workload, &pods, scope).or_else(|| count_interruption(status, &pods)) {
+        (status.state, status.message) = (State::Failed, Some(why));
+        (status.ready_pods, status.unready_since) = (None, None);
+        return Signal::Broken;
+    }
+    let is_unbroken = status.ready_pods.is_some();
+    let is_complete = usize::try_from(workload.desired).is_ok_and(|desired| pods.len() >= desired);
+    let is_ready = is_replaced
+        && is_complete
+        && workload.available >= workload.desired
+        && pods.iter().all(|pod| pod.state == PodState::Ready);
+    if is_ready {
+        status.ready_pods = ready_pods(&pods);
+    } else if !is_unbroken {
+        (status.state, status.message) = progress(status, workload, &pods, is_replaced, scope);
+        if status.state == State::RollingOut {
+            actions.requeue_within(ROLLING_POLL);
+        }
+        return Signal::Broken;
+    }
+    let restarted = match status.interruptions {
+        0 => None,
+        count => Some(format!(
+            "restarts or lost readiness began the soak anew ({count} of {MAX_INTERRUPTIONS} that fail it)"
+        )),
+    };
+    (status.state, status.unready_since) = (State::Soaking, None);
+    status.message = without_pods(workload).or(restarted);
+    if !is_unbroken && !pods.is_empty() {
+        // The clock starts with the next observation, so that it never spans the break.
+        actions.requeue_within(Duration::ZERO);
+        Signal::Broken
+    } else if pods.iter().any(|pod| is_unready(pod)) {
+        Signal::Unconfirmed
+    } else {
+        Signal::Healthy
+    }
+}
+
+fn is_unready(pod: &Pod) -> bool {
+    matches!(pod.state, PodState::Starting | PodState::LostReadiness)
+}
+
+fn describe(pod: &Pod) -> String {
+    format!("pod {}: {}", pod.name, pod.why)
+}
+
+fn without_pods(workload: &Workload) -> Option<String> {
+    (workload.desired == 0).then(|| "it has no replicas, so no pod has tested the change".to_owned())
+}
+
+/// Records the pod counts, and tells whether the workload has replaced all of its pods.
+fn count_progress(status: &mut WorkloadStatus, workload: &Workload, scope: &Scope<'_>) -> bool {
+    status.desired = workload.desired;
+    if scope.restart.is_none() {
+        status.updated = workload.desired;
+        return true;
+    }
+    if !scope.is_restarted(workload) {
+        (status.updated, status.unready_since) = (0, None);
+        return false;
+    }
+    if !workload.is_observed {
+        return false;
+    }
+    if workload.updated > status.updated {
+        status.unready_since = None;
+    }
+    status.updated = workload.updated;
+    workload.updated >= workload.desired.max(workload.total)
+}
+
+/// Evidence that needs no history: a crash loop, or a running pod that is unready beyond the deadline.
+fn failure(workload: &Workload, pods: &[&Pod], scope: &Scope<'_>) -> Option<String> {
+    let reloaded = workload.pods().iter().filter(|pod| (scope.has_reloaded)(pod));
+    let mut all = pods.iter().copied().chain(reloaded);
+    if let Some(crashing) = all.find(|pod| pod.state == PodState::Crashing) {
+        return Some(describe(crashing));
+    }
+    let deadline = scope.deadline;
+    let is_late = |pod: &&&Pod| is_unready(pod) && scope.now.duration_since(pod.changed) > duration(deadline);
+    let late = pods.iter().find(is_late)?;
+    Some(format!(
+        "not ready within the deadline of {deadline}; {}",
+        describe(late)
+    ))
+}
+
+/// Counts a restart or loss of readiness since the last observation, which breaks the soak. Gives the failure if that
+/// was one too many.
+fn count_interruption(status: &mut WorkloadStatus, pods: &[&Pod]) -> Option<String> {
+    let seen = status.ready_pods.as_ref();
+    let seen = seen.and_then(|seen| time(Some(&seen.created_at)).zip(time(Some(&seen.changed_at))));
+    let last = time(status.interrupted_at.as_ref());
+    let is_interrupted = |pod: &&&Pod| match seen {
+        _ if pod.state == PodState::Waiting => false,
+        Some((created, changed)) if pod.created <= created => pod.state != PodState::Ready || pod.changed > changed,
+        Some(_) => pod.state == PodState::LostReadiness || pod.exit.is_some(),
+        None => {
+            pod.state == PodState::LostReadiness
+                && last.is_none_or(|last| pod.changed.duration_since(last) > ONE_INTERRUPTION)
+        }
+    };
+    let Some(pod) = pods.iter().find(is_interrupted) else {
+        // Pods that replace all those of the soak, as after an eviction, have proved nothing yet.
+        let has_soaked = |pod: &&Pod| pod.state == PodState::Ready && seen.is_some_and(|(at, _)| pod.created <= at);
+        status.ready_pods.take_if(|_| !pods.iter().any(has_soaked));
+        return None;
+    };
+    (status.ready_pods, status.interrupted_at) = (None, Some(pod.changed.to_string()));
+    status.interruptions += 1;
+    if status.interruptions < MAX_INTERRUPTIONS {
+        return None;
+    }
+    status.interruptions = 0;
+    let exit = pod.exit.as_ref().map(|exit| format!("; {}", exit.why));
+    Some(format!(
+        "pods restarted or lost readiness {MAX_INTERRUPTIONS} times, last pod {}{}",
+        pod.name,
+        exit.unwrap_or_default()
+    ))
+}
+
+fn ready_pods(pods: &[&Pod]) -> Option<ReadyPods> {
+    Some(ReadyPods {
+        created_at: pods.iter().map(|pod| pod.created).max()?.to_string(),
+        changed_at: pods.iter().map(|pod| pod.changed).max()?.to_string(),
+    })
+}
+
+/// The state of a workload whose pods are not all ready with the change: in progress, or blocked.
+fn progress(
+    status: &mut WorkloadStatus,
+    workload: &Workload,
+    pods: &[&Pod],
+    is_replaced: bool,
+    scope: &Scope<'_>,
+) -> (State, Option<String>) {
+    // The time before the restart, in which the operator may have been down, does not count.
+    if !scope.is_restarted(workload) {
+        return (State::RollingOut, None);
+    }
+    if let Some(hold) = workload.hold.filter(|_| workload.is_observed && !is_replaced) {
+        status.unready_since = None;
+        return (State::Waiting, Some(hold.to_owned()));
+    }
+    let waited = elapsed(&mut status.unready_since, scope.now);
+    if let Some(pod) = pods.iter().find(|pod| is_unready(pod)) {
+        return (State::RollingOut, Some(describe(pod)));
+    }
+    let state = |is_blocked| if is_blocked { State::Waiting } else { State::RollingOut };
+    if let Some(error) = &workload.create_error {
+        let message = format!("its pods cannot be created: {error}");
+        return (state(waited > grace(scope.deadline)), Some(message));
+    }
+    if let Some(pod) = obstacle(workload, pods) {
+        let waited = waited.min(scope.now.duration_since(pod.changed));
+        return (state(waited > grace(scope.deadline)), Some(describe(pod)));
+    }
+    let mut old = workload.pods().iter();
+    let unready = old.find(|pod| !pod.is_ready && pod.state != PodState::Terminating);
+    let why = unready.map(|pod| format!("old {}", describe(pod)));
+    if waited <= duration(scope.deadline) {
+        return (State::RollingOut, why);
+    }
+    let why = why.unwrap_or_else(|| "see the Events of the workload".to_owned());
+    (
+        State::Waiting,
+        Some(format!("no progress for {}; {why}", scope.deadline)),
+    )
+}
+
+/// A pod that keeps the workload from running the change: one that waits, or one that terminates in the place of another.
+fn obstacle<'w>(workload: &'w Workload, pods: &[&'w Pod]) -> Option<&'w Pod> {
+    let waiting = pods.iter().copied().find(|pod| pod.state == PodState::Waiting);
+    let (terminating, others): (Vec<_>, Vec<_>) = workload
+        .pods()
+        .iter()
+        .partition(|pod| pod.state == PodState::Terminating);
+    let lacks_pods = usize::try_from(workload.desired).is_ok_and(|desired| others.len() < desired);
+    let oldest = terminating.into_iter().min_by_key(|pod| pod.changed);
+    waiting.or(oldest.filter(|_| lacks_pods))
+}

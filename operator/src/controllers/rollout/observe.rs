@@ -1,0 +1,163 @@
+//! Reads what plans are made from: publications, `ConfigMap`s, workloads, pods and metrics.
+
+use std::collections::BTreeMap;
+
+use confman_api::client::CourierClient;
+use confman_api::ids::{NamespacePath, Period};
+use confman_crds::{ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WorkloadKind, WorkloadRef};
+use confman_translate::rollout::Stage;
+use futures::future::join_all;
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+use kube::api::ListParams;
+
+use super::contents::snapshots;
+use super::facts::{Actions, Facts, Needs, Workload};
+use super::observed::Observed;
+use super::{causes, pod, workload};
+use crate::controllers::config_map::plan::{Trouble, digest, files_of};
+use crate::controllers::config_map::{self, snapshot, source};
+use crate::error::{Error, is_forbidden};
+use crate::rollout_phase::good_revision;
+use crate::runtime::context::{Context, ROLLOUT, how_to_bind};
+
+/// A `ConfigNamespace` that holds its path, and the connections for its rollouts.
+pub(super) struct Owner<'a> {
+    /// Its spec has the settings in effect.
+    pub(super) object: &'a ConfigNamespace,
+    pub(super) path: NamespacePath,
+    pub(super) cluster: &'a ConfmanCluster,
+    pub(super) nodes: &'a CourierClient,
+    pub(super) context: &'a Context,
+}
+
+impl<'a> Owner<'a> {
+    pub(super) fn namespace(&self) -> String {
+        self.object.namespace().unwrap_or_default()
+    }
+
+    /// The content and `ConfigMap`s of the rollout of `projection`, or why the nodes do not give them.
+    pub(super) async fn rollout(
+        &self,
+        projection: &'a Projection,
+        stages: &'a [Stage],
+        bake: Period,
+        stored: Option<RolloutStatus>,
+    ) -> Result<Result<Observed<'a>, Trouble>, Error> {
+        let name = &projection.config_map_name;
+        let live = match source::files(self.object, projection, self.nodes).await? {
+            Ok(live) => live,
+            Err(trouble) => return Ok(Err(trouble)),
+        };
+        let mut publications = Vec::new();
+        if let Some(after) = stored.as_ref().map(|stored| good_revision(stored).unsigned_abs()) {
+            let effective = projection.effective.unwrap_or(false);
+            match self.nodes.publications(&self.path, effective, after, u64::MAX).await {
+                Ok(found) => publications = found,
+                Err(error) => return source::refusal(name, error).map(Err),
+            }
+        }
+        let mut maps = BTreeMap::new();
+        for stage in stages {
+            let found = config_map::read(self.object, &stage.config_map, self.context).await?;
+            maps.extend(found.map(|map| (stage.config_map.clone(), map)));
+        }
+        // Every snapshot that the plan may want: of what is stored, of what a new stage holds, and of what is live.
+        let mut names = stored.as_ref().map(snapshots).unwrap_or_default();
+        let held = maps.values().map(|map| digest(&files_of(map)));
+        names.extend(held.chain([digest(&live)]).map(|digest| snapshot(name, &digest)));
+        for name in names {
+            let found = config_map::read(self.object, &name, self.context).await?;
+            maps.extend(found.map(|map| (name, map)));
+        }
+        Ok(Ok(Observed {
+            owner: self.object,
+            name,
+            stages,
+            bake,
+            live,
+            stored,
+            publications,
+            config_maps: maps,
+        }))
+    }
+
+    /// Reads the workloads `names`, and plans until the plan has all the facts that it needs.
+    pub(super) async fn plan<S>(
+        &self,
+        names: &[WorkloadRef],
+        plan: impl Fn(&Facts) -> (S, Actions),
+    ) -> Result<(S, Actions), Error> {
+        let mut facts = Facts::default();
+        for name in names {
+            let found = match self.workload(name).await {
+                Ok(found) => found.map(Ok),
+                Err(error) if is_forbidden(&error) => Some(Err(self.forbidden())),
+                Err(error) => return Err(Error::kubernetes("read a workload")(error)),
+            };
+            facts.workloads.extend(found.map(|found| (name.clone(), found)));
+        }
+        facts.now = jiff::Timestamp::now();
+        loop {
+            let (status, actions) = plan(&facts);
+            let Needs { pods, queries } = &actions.needs;
+            // Which queries are due depends on the pods.
+            if !pods.is_empty() {
+                for name in pods {
+                    self.add_pods(name, &mut facts).await?;
+                }
+            } else if queries.is_empty() {
+                return Ok((status, actions));
+            } else {
+                let client = self.context.prometheus.get(self.cluster, &self.context.client).await;
+                let results = queries.iter().map(async |query| client.clone()?.query(query).await);
+                facts
+                    .samples
+                    .extend(queries.iter().cloned().zip(join_all(results).await));
+            }
+        }
+    }
+
+    async fn workload(&self, name: &WorkloadRef) -> kube::Result<Option<Workload>> {
+        let (context, namespace) = (self.context, &self.namespace());
+        Ok(match name.kind {
+            WorkloadKind::Deployment => {
+                let found = context.api(namespace).get_opt(&name.name).await?;
+                found.map(workload::of_deployment)
+            }
+            WorkloadKind::StatefulSet => {
+                // The operator may read StatefulSets everywhere. Only reading a Deployment tells whether the role is bound here.
+                let deployments = context.api::<Deployment>(namespace);
+                deployments.get_metadata_opt(&name.name).await?;
+                let found = context.api(namespace).get_opt(&name.name).await?;
+                found.map(workload::of_stateful_set)
+            }
+            WorkloadKind::DaemonSet => {
+                let found = context.api(namespace).get_opt(&name.name).await?;
+                found.map(workload::of_daemon_set)
+            }
+        })
+    }
+
+    async fn add_pods(&self, name: &WorkloadRef, facts: &mut Facts) -> Result<(), Error> {
+        let Some(Ok(found)) = facts.workloads.get_mut(name) else {
+            return Err(Error::Incomplete("workload for these pods"));
+        };
+        let (namespace, selected) = (self.namespace(), ListParams::default().labels(&found.selector));
+        match self.context.api::<Pod>(&namespace).list(&selected).await {
+            Ok(pods) => {
+                found.pods = Some(pods.iter().filter_map(|it| pod::of(name, it, facts.now)).collect());
+                causes::explain(found, &self.context.api(&namespace)).await;
+            }
+            Err(error) if is_forbidden(&error) => drop(facts.workloads.insert(name.clone(), Err(self.forbidden()))),
+            Err(error) => return Err(Error::kubernetes("list the pods of a workload")(error)),
+        }
+        Ok(())
+    }
+
+    fn forbidden(&self) -> String {
+        let command = how_to_bind(&self.namespace(), &self.context.namespace, ROLLOUT);
+        format!("the operator may not watch or restart workloads here. Allow it: {command}")
+    }
+}

@@ -1,0 +1,172 @@
+//! The state machine of a rollout: whose turn it is, when the bake ends, and which stages return to the last good content.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use confman_api::ids::Period;
+use confman_api::projection::Projection as Files;
+use confman_crds::{GoodContent, ProjectionProblem, RolloutStatus, StageStatus, WorkloadRef};
+
+use super::contents::{self, CONTENT_LOST};
+use super::facts::{Actions, Facts};
+use super::health::Signal;
+use super::history::History;
+use super::observed::Observed;
+use super::stage::{self, Target};
+use super::target::{self, last_good};
+use crate::rollout_phase::{Phase, good_revision, has_passed, phase};
+
+/// The longest soak of a new change that comes with an undo.
+const HURRIED_SOAK: Period = Period::from_secs(30);
+/// Time between two polls of a rollout that waits for a person.
+pub(super) const STOPPED_POLL: Duration = Duration::from_secs(15);
+
+/// The next status of a rollout, and what to do once it is stored.
+pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Actions) {
+    let contents = contents::available(observed);
+    let mut status = target::status(observed, &contents);
+    let mut actions = Actions::default();
+    let signal = plan_stages(observed, facts, &mut status, &mut actions);
+    if restore_failed(observed, facts, &contents, &mut status)
+        || finish(observed, facts, signal, &mut status, &mut actions)
+    {
+        actions.steps.clear();
+        plan_stages(observed, facts, &mut status, &mut actions);
+        // A publish may have waited for this.
+        actions.requeue_within(Duration::ZERO);
+    }
+    let (writes, troubles) = contents::writes(observed, &status, &contents);
+    actions.steps.splice(..0, writes);
+    let blocking = troubles.iter().find(|(reason, _)| *reason != CONTENT_LOST);
+    status.blocked = blocking.map(|(_, message)| message.clone());
+    status.problem = troubles.first().map(|(reason, _)| ProjectionProblem {
+        reason: (*reason).to_owned(),
+        message: Vec::from_iter(troubles.iter().map(|(_, message)| message.as_str())).join("; "),
+    });
+    if status.problem.is_some() || matches!(phase(&status), Phase::Failed | Phase::Blocked) {
+        actions.requeue_within(STOPPED_POLL);
+    }
+    (status, actions)
+}
+
+/// Whether the content only takes changes back.
+fn only_undoes(observed: &Observed<'_>, status: &RolloutStatus) -> bool {
+    History::between(&observed.publications, good_revision(status), status.revision).only_undoes()
+}
+
+/// Advances every stage, and gives the health of those that have the change.
+fn plan_stages(observed: &Observed<'_>, facts: &Facts, status: &mut RolloutStatus, actions: &mut Actions) -> Signal {
+    let (good, only_undoes) = (last_good(status), only_undoes(observed, status));
+    let unseen = [status.unprojected.as_slice(), &status.withheld].concat();
+    let is_behind = |stage: &StageStatus| stage.digest != status.digest;
+    let holds_undone = |stage: &StageStatus| {
+        let newer = History::between(&observed.publications, stage.revision, status.revision);
+        is_behind(stage) && newer.undoes_earlier_change()
+    };
+    let mut stages = status.stages.clone();
+    let is_halted = stages.iter().any(|stage| stage.failure.is_some() && is_behind(stage));
+    let (mut earlier_have_passed, mut signal) = (true, Signal::Healthy);
+    for (index, spec) in observed.stages.iter().enumerate() {
+        let (own, later) = (&stages[index], &stages[index + 1..]);
+        let is_hurried = later.iter().any(holds_undone) || (only_undoes && !later.iter().any(is_behind));
+        // An undo waits for no other stage, unless a new change comes with it.
+        let is_undone = status.digest == good.digest || (only_undoes && (holds_undone(own) || !is_behind(own)));
+        let target = Target {
+            digest: &status.digest,
+            revision: status.revision,
+            retries: status.retries,
+            last_good: &good,
+            is_due: !is_halted && (earlier_have_passed || is_undone),
+            max_soak: is_hurried.then_some(if only_undoes { Period::ZERO } else { HURRIED_SOAK }),
+            earlier: signal,
+            unseen: &unseen,
+            taken: contents::write(observed, &spec.config_map, &observed.live).err(),
+        };
+        signal = signal.max(stage::plan(observed, facts, spec, &target, &mut stages[index], actions));
+        earlier_have_passed &= has_passed(status, &stages[index]) && stages[index].failure.is_none();
+    }
+    status.stages = stages;
+    signal
+}
+
+/// Returns stages to the last good content after a failure: all of them if the change is to blame, else the one whose turn
+/// it is. Tells whether any did.
+fn restore_failed(
+    observed: &Observed<'_>,
+    facts: &Facts,
+    contents: &BTreeMap<String, Files>,
+    status: &mut RolloutStatus,
+) -> bool {
+    let good = last_good(status);
+    // Returning from an undo would bring back what somebody took away.
+    if !contents.contains_key(&good.digest) || only_undoes(observed, status) {
+        return false;
+    }
+    let is_blamed = status.stages.iter().any(|stage| stage.change_blamed);
+    let restart = stage::restart_annotation(status.revision, &good.digest, status.retries);
+    let mut has_restored = false;
+    for (stage, spec) in status.stages.iter_mut().zip(observed.stages) {
+        let was_down = stage.workloads.iter().any(|workload| workload.was_down);
+        let has_failed_turn = stage.failure.is_some() && stage.restart.is_some() && !was_down;
+        if stage.digest == good.digest || !(is_blamed || has_failed_turn) {
+            continue;
+        }
+        (stage.digest, stage.restart) = (good.digest.clone(), Some(restart.clone()));
+        (stage.revision, stage.delivered_revision) = (good.revision, good.revision);
+        stage::reset(stage);
+        for (known, name) in stage.workloads.iter_mut().zip(&spec.workloads).filter(|_| !is_blamed) {
+            let found = facts.workloads.get(name).and_then(|found| found.as_ref().ok());
+            (known.was_healthy, known.template) = (false, found.map(|found| found.template.clone()));
+        }
+        has_restored = true;
+    }
+    if has_restored {
+        (status.baking_since, status.retries) = (None, status.retries.saturating_add(1));
+    }
+    has_restored
+}
+
+/// Makes the content the last good one, once all stages have it and the bake is over. Tells whether it did.
+fn finish(
+    observed: &Observed<'_>,
+    facts: &Facts,
+    signal: Signal,
+    status: &mut RolloutStatus,
+    actions: &mut Actions,
+) -> bool {
+    let content = GoodContent {
+        digest: status.digest.clone(),
+        revision: status.revision,
+    };
+    let good = last_good(status);
+    let is_done = |stage: &StageStatus| has_passed(status, stage) && stage.failure.is_none();
+    if good == content || !status.stages.iter().all(is_done) {
+        status.baking_since = None;
+        return false;
+    }
+    let is_untested = status.stages.iter().all(|stage| stage.untested);
+    let needs_bake = good.digest != content.digest && !is_untested && !only_undoes(observed, status);
+    if needs_bake && !signal.has_lasted(observed.bake, &mut status.baking_since, facts.now, actions) {
+        return false;
+    }
+    (status.last_good, status.baking_since) = (Some(content), None);
+    for stage in &mut status.stages {
+        stage.failed_revision = None;
+    }
+    true
+}
+
+/// Records the API server's answer to the restart of `workload`.
+pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef, denial: Option<&str>) {
+    let all = status.stages.iter_mut().flat_map(|stage| &mut stage.workloads);
+    for known in all.filter(|known| known.kind == workload.kind && known.name == workload.name) {
+        stage::record_denial(known, denial.map(str::to_owned));
+    }
+}
+
+/// Records the nodes' answer to the undo of the request `id`.
+pub(super) fn record_undo(status: &mut RolloutStatus, id: &str, refusal: Option<&str>) {
+    for stage in &mut status.stages {
+        super::blame::record_undo(&mut stage.pending_undos, &mut stage.failure, id, refusal);
+    }
+}

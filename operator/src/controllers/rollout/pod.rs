@@ -1,0 +1,328 @@
+//! Reduces a pod to its state: whether it has run its configuration, and how that went.
+
+use confman_crds::{ROLLOUT_RESTART, WorkloadKind, WorkloadRef};
+use confman_translate::text::cut;
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::core::v1::{
+    ContainerStateTerminated, ContainerStatus, Pod as KubernetesPod, PodCondition, PodStatus,
+};
+use kube::ResourceExt as _;
+
+use super::facts::{Exit, Pod, PodState};
+
+/// The kubelet resets a container's back-off after it has run this long.
+const BACK_OFF_RESET: SignedDuration = SignedDuration::from_mins(10);
+/// A container has left its crash loop once it runs for twice as long as before, and at least this long.
+const MIN_RECOVERY: SignedDuration = SignedDuration::from_mins(1);
+/// Reasons of an exit that the container did not cause, such as a reboot of its node.
+const LOST: [&str; 2] = ["Unknown", "ContainerStatusUnknown"];
+/// Longest text of the kubelet, the scheduler or a controller that is repeated.
+const MAX_DETAIL_BYTES: usize = 400;
+
+/// `pod`, if it belongs to `workload` and has not ended. A main `Deployment` often selects the canary's pods too.
+pub(super) fn of(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) -> Option<Pod> {
+    let (kind, name) = match workload.kind {
+        WorkloadKind::Deployment => {
+            let hash = pod.labels().get("pod-template-hash")?;
+            ("ReplicaSet", format!("{}-{hash}", workload.name))
+        }
+        WorkloadKind::StatefulSet => ("StatefulSet", workload.name.clone()),
+        WorkloadKind::DaemonSet => ("DaemonSet", workload.name.clone()),
+    };
+    let mut owners = pod.owner_references().iter();
+    let status = pod.status.clone().unwrap_or_default();
+    let deleted = deleted_at(pod);
+    let has_ended = matches!(status.phase.as_deref(), Some("Failed" | "Succeeded")) && deleted.is_none();
+    if has_ended || !owners.any(|of| of.kind == kind && of.name == name) {
+        return None;
+    }
+    let created = pod.creation_timestamp().map_or(now, |at| at.0);
+    let ready = condition(&status, "Ready");
+    let transition = ready.and_then(|ready| Some(ready.last_transition_time.as_ref()?.0));
+    let exits = containers(&status).filter_map(|container| Some((container, last_exit(container, &status)?)));
+    let exit = exits.max_by_key(|(_, exit)| finished(exit));
+    let starts = containers(&status).filter_map(running_since);
+    let changes = starts
+        .chain(transition)
+        .chain(exit.and_then(|(_, exit)| finished(exit)));
+    let (state, why) = match deleted {
+        Some(_) => (PodState::Terminating, terminating(pod)),
+        None => state(&status, transition, now),
+    };
+    Some(Pod {
+        name: pod.name_any(),
+        uid: pod.uid().unwrap_or_default(),
+        restart: pod.annotations().get(ROLLOUT_RESTART).cloned(),
+        state,
+        why,
+        is_ready: is_true(ready),
+        created,
+        changed: deleted.or(changes.max()).unwrap_or(created),
+        exit: exit.map(|(container, exit)| Exit {
+            started: started(exit).unwrap_or(created),
+            why: format!("container {} exited ({})", container.name, ending(exit)),
+        }),
+    })
+}
+
+/// `what`, with the start of a text that Kubernetes gives for it.
+pub(super) fn detailed(what: &str, detail: Option<&str>) -> String {
+    match detail {
+        Some(detail) => format!("{what} ({})", cut(detail, MAX_DETAIL_BYTES)),
+        None => what.to_owned(),
+    }
+}
+
+fn state(status: &PodStatus, transition: Option<Timestamp>, now: Timestamp) -> (PodState, String) {
+    if let Some(crash) = containers(status).find_map(|container| crash(container, status, now)) {
+        return (PodState::Crashing, crash);
+    }
+    if is_true(condition(status, "Ready")) {
+        return (PodState::Ready, String::new());
+    }
+    if let Some(obstacle) = obstacle(status) {
+        return (PodState::Waiting, obstacle);
+    }
+    let main = || status.container_statuses.iter().flatten();
+    let earlier_runs = main().filter_map(|container| started(last_exit(container, status)?));
+    let first_start = main().filter_map(running_since).chain(earlier_runs).min();
+    // A pod that was never ready has had its Ready condition since before its containers started.
+    if first_start.is_some_and(|start| transition > Some(start)) {
+        (PodState::LostReadiness, "it has lost readiness".to_owned())
+    } else {
+        (PodState::Starting, "not ready".to_owned())
+    }
+}
+
+/// What keeps an unready pod from being ready, other than its own containers.
+fn obstacle(status: &PodStatus) -> Option<String> {
+    if let Some(scheduled) = condition(status, "PodScheduled").filter(|it| it.status == "False") {
+        return Some(detailed("not scheduled", scheduled.message.as_deref()));
+    }
+    // The node controller clears only the Ready condition, and so does a readiness gate.
+    if is_true(condition(status, "ContainersReady")) {
+        let detail = condition(status, "Ready").and_then(|ready| ready.message.as_deref());
+        return Some(detailed(
+            "its containers are ready, but its node or a readiness gate is not",
+            detail,
+        ));
+    }
+    let waiting = containers(status).filter(|container| last_exit(container, status).is_none());
+    let mut waiting = waiting.filter_map(|container| Some((container, container.state.as_ref()?.waiting.as_ref()?)));
+    // Containers wait with this reason for an init container, which has its own state.
+    if let Some((container, waiting)) = waiting.find(|(_, it)| it.reason.as_deref() != Some("PodInitializing")) {
+        let reason = waiting.reason.as_deref().unwrap_or("Waiting");
+        let what = format!("container {} is in {reason}", container.name);
+        return Some(detailed(&what, waiting.message.as_deref()));
+    }
+    let runs = |container| running_since(container).is_some() || last_exit(container, status).is_some();
+    (!containers(status).any(runs)).then(|| "no container has started".to_owned())
+}
+
+/// How `container` fails for good. Its termination message is left out: it may quote secrets, and this goes into the audit log.
+fn crash(container: &ContainerStatus, status: &PodStatus, now: Timestamp) -> Option<String> {
+    let (name, state) = (&container.name, container.state.as_ref()?);
+    let reason = state.waiting.as_ref().and_then(|waiting| waiting.reason.as_deref());
+    if reason == Some("CreateContainerConfigError") {
+        // The kubelet gives the same reason while its cache is cold, or a Secret is missing.
+        let message = state.waiting.as_ref()?.message.as_deref();
+        let message = message.filter(|it| it.contains("couldn't find key") && it.contains("in ConfigMap"))?;
+        let what = format!("container {name} is in CreateContainerConfigError");
+        return Some(detailed(&what, Some(message)));
+    }
+    let exit = last_exit(container, status)?;
+    let exits = container.restart_count + i32::from(state.terminated.is_some());
+    // A short last run began with an exit too, so restarts of long ago do not count.
+    let ran = finished(exit).zip(started(exit));
+    let ran = ran.map_or(SignedDuration::ZERO, |(end, start)| end.duration_since(start));
+    let recovery = ran.saturating_mul(2).clamp(MIN_RECOVERY, BACK_OFF_RESET);
+    let has_recovered = running_since(container).is_some_and(|since| now.duration_since(since) > recovery);
+    let is_looping = exits >= 2 && ran < BACK_OFF_RESET && !has_recovered;
+    let is_backing_off = reason == Some("CrashLoopBackOff") && container.restart_count > 0;
+    (is_looping || is_backing_off).then(|| format!("container {name} is crash-looping ({})", ending(exit)))
+}
+
+/// The last exit of `container`, unless it is an init container that has done its work, or its node is to blame.
+fn last_exit<'a>(container: &'a ContainerStatus, status: &PodStatus) -> Option<&'a ContainerStateTerminated> {
+    let current = container.state.as_ref()?.terminated.as_ref();
+    let exit = current.or_else(|| container.last_state.as_ref()?.terminated.as_ref())?;
+    let mut init = status.init_container_statuses.iter().flatten();
+    let is_done = exit.exit_code == 0 && init.any(|init| init.name == container.name);
+    let is_lost = exit.reason.as_deref().is_some_and(|reason| LOST.contains(&reason));
+    (!is_done && !is_lost).then_some(exit)
+}
+
+fn ending(exit: &ContainerStateTerminated) -> String {
+    let reason = exit.reason.as_deref().unwrap_or("Error");
+    format!("{reason}, exit code {}", exit.exit_code)
+}
+
+fn terminating(pod: &KubernetesPod) -> String {
+    match pod.finalizers() {
+        [] => "it is terminating".to_owned(),
+        finalizers => detailed("it is terminating, and has finalizers", Some(&finalizers.join(", "))),
+    }
+}
+
+/// `deletionTimestamp` is the end of the grace period.
+fn deleted_at(pod: &KubernetesPod) -> Option<Timestamp> {
+    let end = pod.metadata.deletion_timestamp.as_ref()?.0;
+    let grace = SignedDuration::from_secs(pod.metadata.deletion_grace_period_seconds.unwrap_or(0));
+    Some(end.checked_sub(grace).unwrap_or(end))
+}
+
+fn containers(status: &PodStatus) -> impl Iterator<Item = &ContainerStatus> {
+    let lists = [&status.init_container_statuses, &status.container_statuses];
+    lists.into_iter().flatten().flatten()
+}
+
+fn condition<'a>(status: &'a PodStatus, type_: &str) -> Option<&'a PodCondition> {
+    status.conditions.iter().flatten().find(|found| found.type_ == type_)
+}
+
+fn is_true(condition: Option<&PodCondition>) -> bool {
+    condition.is_some_and(|condition| condition.status == "True")
+}
+
+fn running_since(container: &ContainerStatus) -> Option<Timestamp> {
+    Some(container.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0)
+}
+
+/// The kubelet reports 1970 for a container that could not be started.
+fn started(exit: &ContainerStateTerminated) -> Option<Timestamp> {
+    exit.started_at
+        .as_ref()
+        .map(|at| at.0)
+        .filter(|at| *at > Timestamp::UNIX_EPOCH)
+}
+
+fn finished(exit: &ContainerStateTerminated) -> Option<Timestamp> {
+    exit.finished_at.as_ref().map(|at| at.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::PodState::{Crashing, LostReadiness, Ready, Starting, Terminating, Waiting};
+    use super::*;
+
+    /// The time `seconds` before now.
+    fn ago(seconds: i64) -> Timestamp {
+        Timestamp::from_second(1_800_000_000 - seconds).expect("in range")
+    }
+
+    fn container(name: &str, restarts: i32, state: &Value, last: &Value) -> Value {
+        json!({"name": name, "image": "", "imageID": "", "ready": false, "restartCount": restarts, "state": state, "lastState": last})
+    }
+
+    fn runs(since: i64) -> Value {
+        json!({"running": {"startedAt": ago(since)}})
+    }
+
+    fn ran(from: i64, to: i64, reason: &str) -> Value {
+        let code = i32::from(reason != "Completed");
+        json!({"terminated": {"exitCode": code, "reason": reason, "startedAt": ago(from), "finishedAt": ago(to)}})
+    }
+
+    fn waits(reason: &str, message: &str) -> Value {
+        json!({"waiting": {"reason": reason, "message": message}})
+    }
+
+    fn ready(status: &str, since: i64) -> Value {
+        json!({"type": "Ready", "status": status, "lastTransitionTime": ago(since)})
+    }
+
+    fn manifest(status: &Value) -> Value {
+        json!({"metadata": {"name": "p", "creationTimestamp": ago(9000), "labels": {"pod-template-hash": "abc"},
+            "ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "shop-abc", "uid": "u"}]},
+            "status": status})
+    }
+
+    fn pod_of(workload: &str, manifest: Value) -> Option<Pod> {
+        let workload = WorkloadRef {
+            kind: WorkloadKind::Deployment,
+            name: workload.to_owned(),
+        };
+        of(&workload, &serde_json::from_value(manifest).expect("a pod"), ago(0))
+    }
+
+    fn pod(status: &Value) -> Pod {
+        pod_of("shop", manifest(status)).expect("it is the Deployment's")
+    }
+
+    #[test]
+    fn a_crash_loop_takes_two_recent_exits() {
+        let (none, config) = (json!({}), |message| waits("CreateContainerConfigError", message));
+        let backs_off = waits("CrashLoopBackOff", "");
+        for (restarts, state, last, expected) in [
+            (1, &backs_off, &ran(9, 8, "Error"), Crashing),
+            (1, &ran(9, 8, "Error"), &ran(12, 11, "Error"), Crashing),
+            (1, &ran(40, 1, "Completed"), &ran(80, 41, "Completed"), Crashing),
+            (2, &runs(5), &ran(40, 18, "OOMKilled"), Crashing),
+            (2, &runs(200), &ran(500, 210, "Error"), Crashing),
+            (
+                0,
+                &config("couldn't find key port in ConfigMap apps/shop"),
+                &none,
+                Crashing,
+            ),
+            (0, &ran(9, 8, "Error"), &none, Starting),
+            (1, &runs(5), &ran(9, 8, "Error"), Starting),
+            (9, &runs(5), &ran(8000, 8, "Error"), Starting),
+            (2, &runs(70), &ran(90, 85, "Error"), Starting),
+            (2, &runs(5), &ran(90, 85, "Unknown"), Starting),
+            (0, &config("failed to sync configmap cache: timed out"), &none, Waiting),
+            (0, &waits("ImagePullBackOff", ""), &none, Waiting),
+            (0, &waits("ContainerCreating", ""), &none, Waiting),
+        ] {
+            let status = json!({"containerStatuses": [container("app", restarts, state, last)]});
+            assert_eq!(pod(&status).state, expected, "{status}");
+        }
+    }
+
+    #[test]
+    fn lost_readiness_is_told_from_a_slow_start_and_from_a_lost_node() {
+        let app = json!([container("app", 0, &runs(100), &json!({}))]);
+        let containers_ready = json!({"type": "ContainersReady", "status": "True"});
+        for (conditions, expected, changed) in [
+            (json!([ready("True", 90)]), Ready, 90),
+            (json!([ready("False", 103)]), Starting, 100),
+            (json!([ready("False", 20)]), LostReadiness, 20),
+            (json!([ready("False", 20), containers_ready]), Waiting, 20),
+        ] {
+            let pod = pod(&json!({"conditions": conditions, "containerStatuses": app}));
+            assert_eq!((pod.state, pod.changed), (expected, ago(changed)), "{conditions}");
+        }
+    }
+
+    #[test]
+    fn an_init_container_runs_the_change_until_it_completes() {
+        let (none, initializing) = (json!({}), waits("PodInitializing", ""));
+        for (init, app, expected) in [
+            (&runs(50), &initializing, Starting),
+            (&initializing, &initializing, Waiting),
+            (&ran(50, 40, "Completed"), &waits("ErrImagePull", ""), Waiting),
+            (&ran(50, 40, "Completed"), &initializing, Waiting),
+        ] {
+            let status = json!({"initContainerStatuses": [container("init", 0, init, &none)],
+                "containerStatuses": [container("app", 0, app, &none)]});
+            let pod = pod(&status);
+            assert_eq!((pod.state, pod.exit.is_some()), (expected, false), "{status}");
+        }
+    }
+
+    #[test]
+    fn pods_that_cannot_run_name_the_cause() {
+        let unscheduled = json!({"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available"});
+        let pending = pod(&json!({"conditions": [unscheduled]}));
+        assert_eq!(pending.why, "not scheduled (0/3 nodes are available)");
+        let mut deleted = manifest(&json!({"phase": "Failed"}));
+        assert!(pod_of("shop", deleted.clone()).is_none(), "it was evicted");
+        deleted["metadata"]["deletionTimestamp"] = json!(ago(-20));
+        deleted["metadata"]["deletionGracePeriodSeconds"] = json!(30);
+        assert!(pod_of("shop-canary", deleted.clone()).is_none());
+        let deleted = pod_of("shop", deleted).expect("it still takes its name");
+        assert_eq!((deleted.state, deleted.changed), (Terminating, ago(10)));
+    }
+}

@@ -1,0 +1,478 @@
+//! The state machine of one stage.
+//!
+//! ```text
+//!  Idle ──its turn──▶ Turn ──unbroken soak──▶ Passed ──end of the bake──▶ Idle
+//!                       │                       │
+//!                       └───────failure─────────┴──▶ Restoring ──ready──▶ Idle
+//! ```
+//!
+//! The state is not stored. It follows from the stage's content, and from whether it has a restart annotation to apply.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use confman_api::ids::Period;
+use confman_api::projection::Publication;
+use confman_crds::{
+    DeliveryState as State, GoodContent, ROLLOUT_OPT_IN, StageStatus, WorkloadKind, WorkloadRef, WorkloadStatus,
+};
+use confman_translate::rollout::Stage;
+use jiff::Timestamp;
+use kube::ResourceExt as _;
+
+use super::facts::{Actions, Facts, Pod, PodState, Step, Workload, revision, time};
+use super::health::{self, RECOVERY, Scope, Signal};
+use super::history::History;
+use super::observed::Observed;
+use super::{blame, checks};
+use crate::controllers::config_map::plan::Trouble;
+use crate::controllers::config_map::short;
+
+/// What the rollout asks of a stage.
+pub(super) struct Target<'a> {
+    /// Digest of the content that is rolled out.
+    pub(super) digest: &'a str,
+    /// Its log index.
+    pub(super) revision: i64,
+    pub(super) retries: i32,
+    pub(super) last_good: &'a GoodContent,
+    /// Whether the stage may have that content.
+    pub(super) is_due: bool,
+    /// The longest soak, if an undo is waiting for it.
+    pub(super) max_soak: Option<Period>,
+    /// The health of the stages before it.
+    pub(super) earlier: Signal,
+    /// Log indexes of changes that no pod sees.
+    pub(super) unseen: &'a [i64],
+    /// Why its `ConfigMap` cannot be written.
+    pub(super) taken: Option<Trouble>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    /// No change is watched in it.
+    Idle,
+    /// Its pods are being replaced, or soak.
+    Turn,
+    /// It has passed, and is watched until the bake ends.
+    Passed,
+    /// Its pods return to the last good content.
+    Restoring,
+    /// Its turn was abandoned, and the next one has not come.
+    Abandoned,
+}
+
+/// The annotation that restarts workloads with `digest`. It differs for each attempt: a pod of an earlier one may have read
+/// other content from the `ConfigMap` since.
+pub(super) fn restart_annotation(revision: i64, digest: &str, retries: i32) -> String {
+    match retries {
+        0 => format!("{revision}-{}", short(digest)),
+        retries => format!("{revision}-{}-{retries}", short(digest)),
+    }
+}
+
+/// The log index in the restart annotation of `pod`.
+fn revision_of(pod: &Pod) -> Option<i64> {
+    pod.restart.as_deref()?.split_once('-')?.0.parse().ok()
+}
+
+/// Forgets what the stage did with its previous content.
+pub(super) fn reset(status: &mut StageStatus) {
+    (status.soaking_since, status.blocked, status.checks) = (None, None, Vec::new());
+    status.workloads.iter_mut().for_each(health::reset);
+}
+
+/// Records whether the API server denies the restart of a workload, which blocks it.
+pub(super) fn record_denial(status: &mut WorkloadStatus, denial: Option<String>) {
+    if denial.is_some() && status.state != State::Failed {
+        (status.state, status.message, status.unready_since) = (State::Waiting, denial.clone(), None);
+    }
+    status.denial = denial;
+}
+
+/// Advances `status`, and gives the stage's health for the clocks of later stages and of the bake.
+pub(super) fn plan(
+    observed: &Observed<'_>,
+    facts: &Facts,
+    spec: &Stage,
+    target: &Target<'_>,
+    status: &mut StageStatus,
+    actions: &mut Actions,
+) -> Signal {
+    let workloads = (0..spec.workloads.len()).map(|index| usable(observed, facts, spec, index, target));
+    let planner = Planner {
+        observed,
+        facts,
+        spec,
+        target,
+        workloads: workloads.collect(),
+    };
+    let statuses = spec.workloads.iter();
+    status.workloads = statuses
+        .map(|name| health::status_of(&status.workloads, name))
+        .collect();
+    let signal = planner.advance(status, actions);
+    let undos = blame::undo_steps(
+        &mut status.pending_undos,
+        status.failure.as_ref(),
+        &observed.publications,
+    );
+    actions.steps.extend(undos);
+    signal
+}
+
+/// The workload at `index` of the stage, or what keeps it from being restarted and the fix.
+fn usable<'a>(
+    observed: &Observed<'_>,
+    facts: &'a Facts,
+    spec: &Stage,
+    index: usize,
+    target: &Target<'_>,
+) -> Result<&'a Workload, String> {
+    let (name, owner, own) = (&spec.workloads[index], observed.owner.name_any(), &spec.config_map);
+    let refused = |why: &str| Err(format!("{}.workloads[{index}]: {why}", spec.field));
+    if let Some((_, message)) = &target.taken {
+        return Err(format!("{}.configMapName: {message}", spec.field));
+    }
+    let workload = match facts.workloads.get(name) {
+        Some(Ok(workload)) => workload,
+        Some(Err(why)) => return refused(why),
+        None if facts.workloads.is_empty() => return Ok(&health::NOT_INSTALLED),
+        None => return refused(&format!("there is no {name}. Create it, or remove it from the stage")),
+    };
+    if workload.opt_in.as_ref() != Some(&owner) {
+        return refused(&format!(
+            "{name} has not opted in. Add the annotation {ROLLOUT_OPT_IN}: {owner} to the metadata of its manifest"
+        ));
+    }
+    let mut others = observed.stages.iter().filter(|other| other.config_map != *own);
+    if let Some(other) = others.find(|other| workload.config_maps.contains(&other.config_map)) {
+        let (used, stage) = (&other.config_map, &other.name);
+        return refused(&format!(
+            "{name} uses ConfigMap {used} of stage {stage}. Use {own} in its pod template instead"
+        ));
+    }
+    if !workload.config_maps.contains(own) {
+        return refused(&format!(
+            "{name} does not use ConfigMap {own}. Add it to envFrom, env or volumes of its pod template, or name it in \
+             spec.watch if it reads over HTTP"
+        ));
+    }
+    Ok(workload)
+}
+
+struct Planner<'a> {
+    observed: &'a Observed<'a>,
+    facts: &'a Facts,
+    spec: &'a Stage,
+    target: &'a Target<'a>,
+    /// In the order of the spec and of the status.
+    workloads: Vec<Result<&'a Workload, String>>,
+}
+
+impl Planner<'_> {
+    fn advance(&self, status: &mut StageStatus, actions: &mut Actions) -> Signal {
+        if self.target.is_due && status.digest != self.target.digest {
+            self.begin(status);
+        }
+        if status.digest == self.target.digest {
+            status.revision = self.target.revision;
+        }
+        let mode = self.mode(status);
+        let is_rollout_over = self.target.digest == self.target.last_good.digest;
+        if is_rollout_over || !matches!(mode, Mode::Idle | Mode::Abandoned) {
+            for (name, workload) in self.spec.workloads.iter().zip(&self.workloads) {
+                workload.iter().for_each(|workload| actions.need_pods(name, workload));
+            }
+        }
+        match mode {
+            Mode::Idle => self.idle(status),
+            Mode::Abandoned => reset(status),
+            Mode::Restoring => self.restore(status, actions),
+            Mode::Turn => return self.take_turn(status, actions),
+            Mode::Passed => return self.keep_watching(status, actions),
+        }
+        Signal::Healthy
+    }
+
+    fn mode(&self, status: &StageStatus) -> Mode {
+        let is_good = status.digest == self.target.last_good.digest;
+        let is_current = status.digest == self.target.digest;
+        match status.restart {
+            Some(_) if is_good => Mode::Restoring,
+            Some(_) if is_current => Mode::Turn,
+            Some(_) => Mode::Abandoned,
+            None if is_current && !is_good => Mode::Passed,
+            None => Mode::Idle,
+        }
+    }
+
+    fn found(&self) -> impl Iterator<Item = &Workload> {
+        self.workloads.iter().flatten().copied()
+    }
+
+    fn history(&self) -> History<'_> {
+        let (after, up_to) = (self.target.last_good.revision, self.target.revision);
+        History::between(&self.observed.publications, after, up_to)
+    }
+
+    /// Gives the stage the new content.
+    fn begin(&self, status: &mut StageStatus) {
+        let (history, target) = (self.history(), self.target);
+        let is_of_last_turn = |found: &Publication| revision(found.index) <= status.revision;
+        let is_undone = history.iter().any(is_of_last_turn) && !history.changes().any(is_of_last_turn);
+        // What an interrupted turn did to a workload does not make it unhealthy, if that is taken back or did no harm.
+        let is_excused = |workload: &&Workload| {
+            let mut crashing = workload.pods().iter().filter(|pod| pod.state == PodState::Crashing);
+            if status.digest == target.last_good.digest {
+                !crashing.any(|pod| pod.restart == status.restart)
+            } else {
+                is_undone || crashing.next().is_none()
+            }
+        };
+        let excused = self
+            .workloads
+            .iter()
+            .map(|workload| workload.as_ref().is_ok_and(is_excused));
+        let excused: Vec<_> = excused.collect();
+        for (workload, is_excused) in status.workloads.iter_mut().zip(excused) {
+            workload.was_healthy &= status.restart.is_some() && is_excused;
+        }
+        target.digest.clone_into(&mut status.digest);
+        status.restart = Some(restart_annotation(target.revision, target.digest, target.retries));
+        (status.started_at, status.untested) = (Some(self.facts.now.to_string()), false);
+        reset(status);
+    }
+
+    fn idle(&self, status: &mut StageStatus) {
+        (status.delivered_revision, status.started_at) = (status.revision, None);
+        (status.soaking_since, status.blocked, status.checks) = (None, None, Vec::new());
+        for (known, workload) in status.workloads.iter_mut().zip(&self.workloads) {
+            health::record_idle(known, workload.as_ref().copied());
+        }
+        status.untested &= !self.found().flat_map(Workload::pods).any(|pod| pod.is_ready);
+        if self.facts.workloads.is_empty() {
+            status.untested = true;
+            for known in status.workloads.iter_mut().filter(|it| it.state == State::Delivered) {
+                known.message = Some("it does not exist yet, so no pod has tested the change".to_owned());
+            }
+        }
+    }
+
+    fn take_turn(&self, status: &mut StageStatus, actions: &mut Actions) -> Signal {
+        for (known, workload) in status.workloads.iter_mut().zip(&self.workloads) {
+            if let Ok(workload) = workload
+                && workload.restart != status.restart
+            {
+                record_baseline(known, workload, self.facts.now);
+            }
+        }
+        let mut signal = self.assess(status, actions);
+        let soak = match (&status.failure, self.target.max_soak) {
+            (Some(_), _) => self.soak().max(RECOVERY),
+            (None, _) if self.has_no_pods() => Period::ZERO,
+            (None, Some(max)) => self.soak().min(max),
+            (None, None) => self.soak(),
+        };
+        if !self.is_undo() {
+            signal = signal.max(self.target.earlier);
+        }
+        let has_soaked = signal.has_lasted(soak, &mut status.soaking_since, self.facts.now, actions);
+        if has_soaked && status.pending_undos.is_empty() {
+            (status.restart, status.soaking_since) = (None, None);
+            (status.failure, status.change_blamed) = (None, false);
+            (status.delivered_revision, status.untested) = (status.revision, self.has_no_pods());
+            mark_delivered(status);
+        }
+        signal
+    }
+
+    fn keep_watching(&self, status: &mut StageStatus, actions: &mut Actions) -> Signal {
+        status.delivered_revision = status.revision;
+        for (known, workload) in status.workloads.iter_mut().zip(&self.workloads) {
+            // It was added to the stage after its turn.
+            if let (Ok(workload), None) = (workload, &known.template) {
+                record_baseline(known, workload, self.facts.now);
+            }
+        }
+        let signal = self.assess(status, actions);
+        mark_delivered(status);
+        if status.failure.is_none() {
+            return signal;
+        }
+        let has_recovered = signal.has_lasted(RECOVERY, &mut status.soaking_since, self.facts.now, actions);
+        if has_recovered && status.pending_undos.is_empty() {
+            (status.failure, status.change_blamed, status.soaking_since) = (None, false, None);
+        }
+        Signal::Broken
+    }
+
+    /// A failure that was not blamed on the change is cleared, which retries the stage, once the workloads have soaked with the
+    /// last good content or have a new pod template.
+    fn restore(&self, status: &mut StageStatus, actions: &mut Actions) {
+        let (signal, _) = self.assess_pods(status, false, actions);
+        let will_retry = status.failure.is_some() && !status.change_blamed;
+        let soak = if will_retry {
+            self.soak().max(RECOVERY)
+        } else {
+            Period::ZERO
+        };
+        let mut pairs = status.workloads.iter().zip(&self.workloads);
+        let has_new_template = pairs.any(|(known, found)| {
+            found
+                .as_ref()
+                .is_ok_and(|it| known.template.as_ref() != Some(&it.template))
+        });
+        let is_restored = signal.has_lasted(soak, &mut status.soaking_since, self.facts.now, actions);
+        if will_retry && (is_restored || has_new_template) {
+            status.failure = None;
+            actions.requeue_within(Duration::ZERO);
+        }
+        if is_restored {
+            status.restart = None;
+            self.idle(status);
+        }
+    }
+
+    /// Whether the content only takes changes back, which waits for no soak or check.
+    fn is_undo(&self) -> bool {
+        self.target.max_soak == Some(Period::ZERO)
+    }
+
+    fn has_no_pods(&self) -> bool {
+        self.found().all(|workload| workload.desired == 0)
+    }
+
+    fn soak(&self) -> Period {
+        let probes = self
+            .found()
+            .map(|workload| Period::from_secs(workload.liveness_seconds));
+        let probes = probes.filter(|_| self.spec.has_default_soak);
+        probes.fold(self.spec.soak, Period::max)
+    }
+
+    /// Assesses pods and checks, and records a failure.
+    fn assess(&self, status: &mut StageStatus, actions: &mut Actions) -> Signal {
+        let (mut signal, has_ready_pod) = self.assess_pods(status, true, actions);
+        let has_soaking_workload = status.workloads.iter().any(|known| known.ready_pods.is_some());
+        let has_begun = has_soaking_workload || !status.checks.is_empty();
+        let mut failed_check = None;
+        status.blocked = None;
+        if has_begun && has_ready_pod && !self.is_undo() {
+            let started = time(status.started_at.as_ref()).unwrap_or(self.facts.now);
+            status.started_at = Some(started.to_string());
+            let (rules, deadline) = (&self.spec.checks, self.spec.deadline);
+            let outcome = checks::assess(&mut status.checks, rules, started, deadline, self.facts, actions);
+            (signal, failed_check, status.blocked) = (signal.max(outcome.signal), outcome.failure, outcome.blocked);
+        }
+        if let Some(failure) = blame::failure(&status.workloads, &self.workloads, failed_check) {
+            self.fail(status, &failure);
+        }
+        signal
+    }
+
+    /// Restarts the workloads and assesses their pods. Also tells whether a pod with the stage's content is ready.
+    fn assess_pods(&self, status: &mut StageStatus, is_change: bool, actions: &mut Actions) -> (Signal, bool) {
+        let (good, started) = (self.target.last_good.revision, time(status.started_at.as_ref()));
+        // The kubelet reads the ConfigMap at every container start. Pods of abandoned turns may still have mounted their own.
+        let has_reloaded = |pod: &Pod| {
+            let has_restarted = pod
+                .exit
+                .as_ref()
+                .zip(started)
+                .is_some_and(|(exit, at)| exit.started > at);
+            is_change && has_restarted && revision_of(pod).is_none_or(|revision| revision <= good)
+        };
+        let is_installed = !self.facts.workloads.is_empty();
+        let scope = Scope {
+            restart: status.restart.as_deref().filter(|_| is_installed),
+            has_reloaded: &has_reloaded,
+            deadline: self.spec.deadline,
+            now: self.facts.now,
+        };
+        let abandoned = good.saturating_add(1)..=self.target.revision;
+        let mut signal = Signal::Healthy;
+        for ((name, workload), known) in self
+            .spec
+            .workloads
+            .iter()
+            .zip(&self.workloads)
+            .zip(&mut status.workloads)
+        {
+            signal = signal.max(health::assess(known, workload.as_ref().copied(), &scope, actions));
+            let found = workload.as_ref().ok().zip(scope.restart);
+            let step = found.and_then(|(workload, restart)| restart_step(name, workload, restart, &abandoned));
+            // The step is tried again, and its denial stands until it succeeds.
+            let denial = known.denial.take().filter(|_| step.is_some());
+            record_denial(known, denial);
+            actions.steps.extend(step);
+        }
+        let mut pods = self.found().flat_map(|workload| scope.pods(workload));
+        (signal, pods.any(|pod| pod.state == PodState::Ready))
+    }
+
+    /// Records `failure`, and what is undone for it. An earlier one with another cause does not hide it.
+    fn fail(&self, status: &mut StageStatus, failure: &blame::Failure) {
+        if status.change_blamed || (status.failure.is_some() && failure.other_cause.is_some()) {
+            return;
+        }
+        let history = self.history();
+        let earlier = status.failed_revision.filter(|at| *at < self.target.revision);
+        let has_failed_before = earlier.is_some_and(|at| history.changes().any(|found| revision(found.index) <= at));
+        let excuse = has_failed_before.then_some("an earlier change has failed here and was not undone");
+        let suspects = history.changes();
+        let suspects = suspects.filter(|found| !self.target.unseen.contains(&revision(found.index)));
+        let cause = format!("stage {} failed: {}", status.name, failure.why);
+        let own = &self.observed.owner.spec.path;
+        let (message, undos) = blame::verdict(cause, failure.other_cause.or(excuse), suspects, own);
+        (status.failure, status.pending_undos) = (Some(message), undos);
+        status.change_blamed = failure.other_cause.is_none();
+        if status.change_blamed && !has_failed_before {
+            status.failed_revision = Some(self.target.revision);
+        }
+    }
+}
+
+/// Records how a workload is until it is restarted. Unless it is blocked, that follows the write of its `ConfigMap` at once,
+/// so pods that turn unhealthy in between may have the change.
+fn record_baseline(known: &mut WorkloadStatus, workload: &Workload, now: Timestamp) {
+    let is_unchanged = known.state != State::Waiting && known.template.as_ref() == Some(&workload.template);
+    known.was_healthy = (known.was_healthy && is_unchanged) || health::is_healthy(workload, now);
+    known.was_down = !known.was_healthy && health::is_down(workload);
+    known.template = Some(workload.template.clone());
+}
+
+fn mark_delivered(status: &mut StageStatus) {
+    for known in status.workloads.iter_mut().filter(|it| it.state == State::Soaking) {
+        known.state = State::Delivered;
+    }
+}
+
+/// The next write for a workload. Content with an `abandoned` log index has not finished its rollout.
+fn restart_step(
+    name: &WorkloadRef,
+    workload: &Workload,
+    restart: &str,
+    abandoned: &RangeInclusive<i64>,
+) -> Option<Step> {
+    if workload.restart.as_deref() != Some(restart) {
+        return Some(Step::Restart {
+            workload: name.clone(),
+            uid: workload.uid.clone(),
+            restart: restart.to_owned(),
+        });
+    }
+    // Before its controller has seen the template, it would recreate the pod as it was.
+    if name.kind != WorkloadKind::StatefulSet || !workload.is_observed || workload.hold.is_some() {
+        return None;
+    }
+    let stuck = workload.pods().iter().find(|pod| {
+        let is_abandoned = revision_of(pod).is_some_and(|at| abandoned.contains(&at));
+        !pod.is_ready && pod.state != PodState::Terminating && is_abandoned && pod.restart.as_deref() != Some(restart)
+    })?;
+    Some(Step::DeletePod {
+        workload: name.clone(),
+        name: stuck.name.clone(),
+        uid: stuck.uid.clone(),
+    })
+}

@@ -1,0 +1,24 @@
+//! The state machines in a simulation of the nodes, Kubernetes and Prometheus.
+
+mod checks;
+mod health;
+mod ordering;
+mod properties;
+mod simulation;
+mod watch;
+mod workloads;
+
+use confman_crds::{StageStatus, WorkloadKind};
+
+use self::simulation::World;
+
+/// The operator is killed after each write, after every other one, or never.
+const LIFETIMES: [usize; 3] = [1, 2, usize::MAX];
+
+fn world() -> World {
+    World::new(WorkloadKind::Deployment, usize::MAX)
+}
+
+fn stage(world: &World, index: usize) -> &StageStatus {
+    &world.status.as_ref().expect("it is adopted").stages[index]
+}

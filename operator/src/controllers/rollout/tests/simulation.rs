@@ -1,0 +1,444 @@
+//! A model of the nodes, Prometheus and the operator around the plans. The operator can be stopped after any write.
+
+use std::collections::BTreeMap;
+
+use confman_api::digest::Digest;
+use confman_api::ids::{NamespacePath, Period, RequestId};
+use confman_api::projection::{Projection as Files, Publication};
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, RolloutStatus, WatchProgress, WorkloadKind};
+use confman_translate::rollout::{self as settings, Stage, WatchSettings};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use super::workloads::{BAD, ERRORS, Fake, HANGS, Values, at};
+use crate::controllers::config_map::plan::Write;
+use crate::controllers::delivery::{self, Change, Origin};
+use crate::controllers::rollout::contents::snapshots;
+use crate::controllers::rollout::facts::{Actions, Facts, Needs, Step, Workload, revision};
+use crate::controllers::rollout::observed::Observed;
+use crate::controllers::rollout::plan::{plan, record_restart, record_undo};
+use crate::controllers::rollout::{blame, watch};
+use crate::rollout_phase::good_revision;
+use crate::runtime::prometheus::Query;
+
+pub(super) const OWN: &str = "/teams/shop";
+pub(super) const PARENT: &str = "/teams";
+/// A key that is not projected.
+pub(super) const SECRET: &str = "secret";
+/// Seconds that each stage soaks, may be unready, and bakes.
+pub(super) const SOAK: usize = 10;
+pub(super) const DEADLINE: usize = 30;
+pub(super) const BAKE: usize = 45;
+
+struct Entry {
+    publication: Publication,
+    key: &'static str,
+    value: Option<&'static str>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Prometheus {
+    Up,
+    Down,
+    Empty,
+    /// The error rate is high whatever pods run.
+    Alarming,
+}
+
+/// A canary `Deployment`, and then a main workload.
+pub(super) struct World {
+    pub(super) owner: ConfigNamespace,
+    pub(super) stages: Vec<Stage>,
+    pub(super) bake: Period,
+    log: Vec<Entry>,
+    pub(super) status: Option<RolloutStatus>,
+    /// In place of the rollout.
+    pub(super) watch: Option<(WatchSettings, WatchProgress)>,
+    pub(super) config_maps: BTreeMap<String, ConfigMap>,
+    pub(super) workloads: [Fake; 2],
+    /// Whether they exist.
+    pub(super) is_installed: bool,
+    pub(super) prometheus: Prometheus,
+    /// For each second, whether each workload's error rate was high.
+    pub(super) errors: Vec<[bool; 2]>,
+    /// The index of each request that the operator has undone, with the cause.
+    pub(super) undone: BTreeMap<u64, String>,
+    /// Whether the nodes refuse every undo.
+    pub(super) is_window_over: bool,
+    /// Writes after which the operator is killed in each second.
+    pub(super) lifetime: usize,
+    pub(super) now: i64,
+}
+
+impl World {
+    /// Everything runs the first values, and the rollout is adopted.
+    pub(super) fn new(main: WorkloadKind, lifetime: usize) -> Self {
+        let stage = |name: &str, kind: WorkloadKind| {
+            json!({"name": name, "soak": format!("{SOAK}s"), "deadline": format!("{DEADLINE}s"),
+                "workloads": [{"kind": kind, "name": name}]})
+        };
+        let rollout = json!({"stages": [stage("canary", WorkloadKind::Deployment), stage("main", main)]});
+        let owner = json!({"metadata": {"name": "shop", "namespace": "apps"}, "spec": {"clusterRef": {"name": "demo"},
+            "path": OWN, "projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]}});
+        let owner: ConfigNamespace = serde_json::from_value(owner).expect("a namespace");
+        let stages = settings::stages(0, &owner.spec.projections[0]).expect("they are valid");
+        let workloads = [(0, "shop-canary"), (1, "shop")];
+        let mut world = Self {
+            owner,
+            workloads: workloads.map(|(index, map)| Fake::new(stages[index].workloads[0].clone(), map)),
+            stages,
+            bake: seconds(BAKE),
+            log: Vec::new(),
+            status: None,
+            watch: None,
+            config_maps: BTreeMap::new(),
+            is_installed: true,
+            prometheus: Prometheus::Up,
+            errors: Vec::new(),
+            undone: BTreeMap::new(),
+            is_window_over: false,
+            lifetime: usize::MAX,
+            now: 0,
+        };
+        world.publish(OWN, "colour", "blue");
+        world.run(6);
+        world.lifetime = lifetime;
+        world
+    }
+
+    fn watch_settings(workload: &str) -> WatchSettings {
+        let watch = json!({"workloads": [{"kind": "Deployment", "name": workload}], "deadline": format!("{DEADLINE}s"),
+            "checks": [{"name": "errors", "query": workload, "max": 0.5}]});
+        settings::watch(&serde_json::from_value(watch).expect("a watch")).expect("it is valid")
+    }
+
+    /// Gives each stage a check of its workload's error rate.
+    pub(super) fn with_checks(mut self) -> Self {
+        for stage in &mut self.stages {
+            stage.checks = Self::watch_settings(&stage.name).checks;
+        }
+        self
+    }
+
+    /// The canary reads over HTTP and is watched, with the default bake; nothing is rolled out.
+    pub(super) fn watching() -> Self {
+        let mut world = Self::new(WorkloadKind::Deployment, usize::MAX);
+        world.watch = Some((Self::watch_settings("canary"), watch::adopted("c", 1)));
+        (world.status, world.workloads[0].reads_live) = (None, true);
+        world.run(1);
+        world
+    }
+
+    /// Publishes a request that has `autoUndo`, and gives its index.
+    pub(super) fn publish(&mut self, namespace: &str, key: &'static str, value: &'static str) -> u64 {
+        let index = self.live().index + 1;
+        let publication = Publication {
+            index,
+            namespace: NamespacePath::parse(namespace).expect("a path"),
+            request_id: RequestId::parse(&format!("pr-{index}")).ok(),
+            object: None,
+            digest: Some(Digest::of(value.as_bytes())),
+            is_undo: false,
+            is_undone: false,
+            is_replaced: false,
+            auto_undo: true,
+            time: None,
+            projected_keys: usize::from(key != SECRET),
+            withheld_keys: usize::from(key == SECRET),
+        };
+        self.append(publication, key, Some(value));
+        index
+    }
+
+    /// The same without `autoUndo`.
+    pub(super) fn publish_for_good(&mut self, key: &'static str, value: &'static str) -> u64 {
+        let index = self.publish(OWN, key, value);
+        self.log.last_mut().expect("it is published").publication.auto_undo = false;
+        index
+    }
+
+    fn append(&mut self, mut publication: Publication, key: &'static str, value: Option<&'static str>) {
+        for earlier in self.log.iter_mut().filter(|earlier| earlier.key == key) {
+            earlier.publication.is_replaced = true;
+        }
+        publication.time = Some(confman_api::ids::Timestamp::from_millis(self.now * 1000));
+        self.log.push(Entry {
+            publication,
+            key,
+            value,
+        });
+    }
+
+    /// Undoes the request at `index`, as the nodes do. True if it is undone afterwards.
+    pub(super) fn undo(&mut self, index: u64) -> bool {
+        let position = usize::try_from(index - 1).expect("an index");
+        let Entry { publication, key, .. } = &self.log[position];
+        if publication.is_replaced || self.is_window_over {
+            return publication.is_undone;
+        }
+        let before = self.log[..position].iter().rfind(|earlier| earlier.key == *key);
+        let undo = Publication {
+            index: self.live().index + 1,
+            is_undo: true,
+            ..publication.clone()
+        };
+        self.append(undo, key, before.and_then(|before| before.value));
+        self.log[position].publication.is_undone = true;
+        true
+    }
+
+    /// The key and value of the change at `index`, and when it was published.
+    pub(super) fn change(&self, index: u64) -> (&'static str, &'static str, i64) {
+        let entry = &self.log[usize::try_from(index - 1).expect("an index")];
+        let time = entry.publication.time.expect("a time").as_millis() / 1000;
+        (entry.key, entry.value.expect("a value"), time)
+    }
+
+    pub(super) fn live(&self) -> Files {
+        let newest: BTreeMap<_, _> = self.log.iter().map(|entry| (entry.key, entry.value)).collect();
+        let projected = newest.into_iter().filter(|(key, _)| *key != SECRET);
+        Files {
+            index: self.log.last().map_or(0, |last| last.publication.index),
+            data: Values::from_iter(projected.filter_map(|(key, value)| Some((key.to_owned(), value?.to_owned())))),
+            ..Files::default()
+        }
+    }
+
+    pub(super) fn publications(&self, after: i64) -> Vec<Publication> {
+        let all = self.log.iter().map(|entry| entry.publication.clone());
+        all.filter(|found| revision(found.index) > after).collect()
+    }
+
+    /// What the `ConfigMap` `name` holds.
+    pub(super) fn values(&self, name: &str) -> Values {
+        let map = self.config_maps.get(name);
+        map.and_then(|map| map.data.clone()).unwrap_or_default()
+    }
+
+    fn query(&self, query: &Query) -> Result<Vec<f64>, String> {
+        let workload = usize::from(query.promql == "main");
+        let [start, end] = [query.start, query.end].map(|time| usize::try_from(time.as_second() - 1).unwrap_or(0));
+        let rates = self.errors[start..=end]
+            .iter()
+            .map(|high| f64::from(u8::from(high[workload])));
+        match self.prometheus {
+            Prometheus::Up | Prometheus::Alarming => Ok(rates.collect()),
+            Prometheus::Empty => Ok(vec![f64::NAN]),
+            Prometheus::Down => Err("connection refused".to_owned()),
+        }
+    }
+
+    /// Gives `plan` the facts that it asks for, and no others.
+    fn with_facts<S>(&self, plan: impl Fn(&Facts) -> (S, Actions)) -> (S, Actions) {
+        let existing = self.workloads.iter().filter(|_| self.is_installed);
+        let all: BTreeMap<_, _> = existing.map(|it| (it.name.clone(), it.observed(self.now))).collect();
+        let unlisted = |found: &Workload| Workload {
+            pods: None,
+            ..found.clone()
+        };
+        let mut facts = Facts {
+            workloads: all.iter().map(|(name, it)| (name.clone(), Ok(unlisted(it)))).collect(),
+            samples: BTreeMap::new(),
+            now: at(self.now),
+        };
+        loop {
+            let (status, actions) = plan(&facts);
+            let Needs { pods, queries } = &actions.needs;
+            if pods.is_empty() && queries.is_empty() {
+                return (status, actions);
+            }
+            facts
+                .workloads
+                .extend(pods.iter().map(|name| (name.clone(), Ok(all[name].clone()))));
+            facts
+                .samples
+                .extend(queries.iter().map(|query| (query.clone(), self.query(query))));
+        }
+    }
+
+    pub(super) fn plan(&self) -> (RolloutStatus, Actions) {
+        let observed = Observed {
+            owner: &self.owner,
+            name: "shop",
+            stages: &self.stages,
+            bake: self.bake,
+            live: self.live(),
+            stored: self.status.clone(),
+            publications: self.publications(self.status.as_ref().map_or(i64::MAX, good_revision)),
+            config_maps: self.config_maps.clone(),
+        };
+        self.with_facts(|facts| plan(&observed, facts))
+    }
+
+    /// One reconcile, as far as the operator lives.
+    pub(super) fn reconcile(&mut self) {
+        if self.watch.is_some() {
+            return self.reconcile_watch();
+        }
+        let (mut status, actions) = self.plan();
+        let mut writes = usize::from(self.status.as_ref() != Some(&status));
+        self.status = Some(status.clone());
+        for step in actions.steps {
+            if writes >= self.lifetime {
+                return;
+            }
+            writes += 1;
+            match step {
+                Step::Write(Write::Nothing) => {}
+                Step::Write(Write::Create(map) | Write::Replace(map, _) | Write::Renew(map)) => {
+                    self.config_maps.insert(map.name_any(), *map);
+                }
+                Step::Restart { workload, restart, .. } => {
+                    let fake = self.workloads.iter_mut().find(|fake| fake.name == workload);
+                    let fake = fake.expect("it exists");
+                    record_restart(&mut status, &workload, fake.is_denied.then_some("denied"));
+                    if !fake.is_denied {
+                        (fake.spec.restart, fake.spec.is_observed) = (Some(restart), false);
+                        fake.restarts += 1;
+                    }
+                }
+                Step::DeletePod { uid, .. } => self.workloads[1].pods.retain(|pod| pod.uid.to_string() != uid),
+                Step::Undo { id, cause, .. } => {
+                    let is_repeated = self.undone.contains_key(&index_of(&id));
+                    let refusal = self.auto_undo(&id, cause);
+                    // Killed between the undo and its record, the operator sends it again.
+                    if writes < self.lifetime || is_repeated || refusal.is_some() {
+                        record_undo(&mut status, id.as_str(), refusal);
+                    }
+                }
+            }
+            self.status = Some(status.clone());
+        }
+        let kept = snapshots(&status);
+        self.config_maps
+            .retain(|name, _| !name.contains("-rev-") || kept.contains(name));
+    }
+
+    fn reconcile_watch(&mut self) {
+        let (settings, stored) = self.watch.clone().expect("a watch");
+        let observed = watch::Observed {
+            path: OWN,
+            settings: &settings,
+            publications: self.publications(stored.delivered_revision),
+            stored,
+        };
+        let (mut next, actions) = self.with_facts(|facts| watch::plan(&observed, facts));
+        for step in actions.steps {
+            let Step::Undo { id, cause, .. } = step else {
+                unreachable!("a watch only undoes: {step:?}")
+            };
+            let refusal = self.auto_undo(&id, cause);
+            blame::record_undo(&mut next.pending_undos, &mut next.failure, id.as_str(), refusal);
+        }
+        self.watch = Some((settings, next));
+    }
+
+    /// Gives the refusal, if any.
+    fn auto_undo(&mut self, id: &RequestId, cause: String) -> Option<&'static str> {
+        if !self.undo(index_of(id)) {
+            return Some("too late");
+        }
+        self.undone.insert(index_of(id), cause);
+        None
+    }
+
+    /// One second without the operator.
+    pub(super) fn tick(&mut self) {
+        self.now += 1;
+        for index in 0..self.workloads.len() {
+            let values = match &self.workloads[index] {
+                fake if fake.reads_live => self.live().data,
+                fake => self.values(fake.config_map),
+            };
+            self.workloads[index].tick(&values, self.now);
+        }
+        let is_alarming = self.prometheus == Prometheus::Alarming;
+        let has_errors = |fake: &Fake| is_alarming || fake.pods.iter().any(|pod| pod.has(ERRORS));
+        self.errors.push(self.workloads.each_ref().map(has_errors));
+    }
+
+    /// Lets `seconds` pass. The main stage never holds a value that breaks the canary at once.
+    pub(super) fn run(&mut self, seconds: usize) {
+        for _ in 0..seconds {
+            self.reconcile();
+            let main = self.values("shop");
+            let is_safe = main.values().all(|value| value != BAD && value != HANGS);
+            assert!(is_safe, "{:#?}", self.status);
+            self.tick();
+        }
+    }
+
+    /// Runs until `is_so`, and gives the seconds that it took.
+    #[track_caller]
+    pub(super) fn until(&mut self, is_so: impl Fn(&Self) -> bool) -> usize {
+        for seconds in 0..700 {
+            if is_so(self) {
+                return seconds;
+            }
+            self.run(1);
+        }
+        unreachable!(
+            "it never came to that: {} {:#?} {:#?}",
+            self.said(),
+            self.status,
+            self.watch
+        )
+    }
+
+    fn namespace_status(&self) -> ConfigNamespaceStatus {
+        ConfigNamespaceStatus {
+            rollouts: Vec::from_iter(self.status.clone()),
+            watch_progress: self.watch.as_ref().map(|(_, progress)| progress.clone()),
+            ..ConfigNamespaceStatus::default()
+        }
+    }
+
+    /// Reason and message of the namespace's `Delivered` condition.
+    pub(super) fn said(&self) -> String {
+        let report = delivery::of_namespace(&self.namespace_status()).expect("it is adopted");
+        format!("{:?}: {}", report.reason, report.message)
+    }
+
+    /// The same for the request at `index`.
+    pub(super) fn said_of(&self, index: u64) -> String {
+        let change = Change {
+            revision: revision(index),
+            origin: Origin::Own,
+        };
+        let report = delivery::of_change(&self.namespace_status(), change).expect("it is adopted");
+        format!("{:?}: {}", report.reason, report.message)
+    }
+
+    /// Whether every pod is ready and runs what is published, and the rollout is over.
+    pub(super) fn is_delivered(&self) -> bool {
+        let live = self.live().data;
+        let runs_live = self.workloads.iter().all(|fake| {
+            fake.observed(self.now).available == fake.spec.desired && fake.pods.iter().all(|pod| pod.values == live)
+        });
+        let is_over = |said: String| said.starts_with("Delivered") || said.starts_with("Untested");
+        runs_live && is_over(self.said()) && self.plan().1.steps.is_empty()
+    }
+
+    pub(super) fn restarts(&self) -> [usize; 2] {
+        self.workloads.each_ref().map(|fake| fake.restarts)
+    }
+
+    pub(super) fn undone(&self) -> Vec<u64> {
+        self.undone.keys().copied().collect()
+    }
+
+    #[track_caller]
+    pub(super) fn assert_says(&self, reason: &str, part: &str) {
+        let said = self.said();
+        assert!(said.starts_with(reason) && said.contains(part), "{said}");
+    }
+}
+
+pub(super) fn seconds(count: usize) -> Period {
+    Period::from_secs(u32::try_from(count).expect("a period"))
+}
+
+fn index_of(id: &RequestId) -> u64 {
+    id.as_str().trim_start_matches("pr-").parse().expect("an index")
+}

@@ -1,0 +1,212 @@
+//! A model of Kubernetes' workload controllers and of the kubelet, in steps of one second.
+
+use std::collections::BTreeMap;
+
+use confman_crds::{WorkloadKind, WorkloadRef};
+use jiff::Timestamp;
+
+use crate::controllers::rollout::facts::{Exit, Pod, PodState, Workload};
+
+/// Containers exit at once.
+pub(super) const BAD: &str = "bad";
+/// Only those of the main stage do.
+pub(super) const BAD_IN_MAIN: &str = "bad-in-main";
+/// They exit after 7 s, which is within a soak.
+pub(super) const SLOW: &str = "slow";
+/// They exit after 35 s, which is after both soaks.
+pub(super) const LATE: &str = "late";
+/// They never become ready.
+pub(super) const HANGS: &str = "hangs";
+/// They lose readiness every few seconds.
+pub(super) const FLAPS: &str = "flaps";
+/// They run, and raise the error rate.
+pub(super) const ERRORS: &str = "errors";
+
+pub(super) type Values = BTreeMap<String, String>;
+
+pub(super) fn at(second: i64) -> Timestamp {
+    Timestamp::from_second(second).expect("in range")
+}
+
+#[derive(Default)]
+pub(super) struct FakePod {
+    pub(super) uid: usize,
+    restart: Option<String>,
+    pub(super) values: Values,
+    created: i64,
+    /// When its container last started; none while it has no node.
+    started: Option<i64>,
+    pub(super) is_ready: bool,
+    was_ready: bool,
+    changed: i64,
+    exits: usize,
+    /// When the run that last exited began.
+    exited_run: i64,
+    /// It is unready until then, whatever its values are.
+    pub(super) unready_until: i64,
+}
+
+impl FakePod {
+    pub(super) fn has(&self, value: &str) -> bool {
+        self.started.is_some() && self.values.values().any(|found| found == value)
+    }
+}
+
+/// Something that keeps new pods from running.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Obstacle {
+    Quota,
+    NoNode,
+}
+
+pub(super) struct Fake {
+    pub(super) name: WorkloadRef,
+    pub(super) config_map: &'static str,
+    /// All but the counts and the pods.
+    pub(super) spec: Workload,
+    pub(super) pods: Vec<FakePod>,
+    pub(super) restarts: usize,
+    /// Its pods crash whatever their values are.
+    pub(super) is_broken: bool,
+    pub(super) obstacle: Option<Obstacle>,
+    /// A policy denies its restart.
+    pub(super) is_denied: bool,
+    /// Its pods read over HTTP, and so follow a change while they run.
+    pub(super) reads_live: bool,
+    /// When a container exited, or was unready after it had been ready, or hung; with the values that it ran.
+    pub(super) incidents: Vec<(i64, Values)>,
+    uids: usize,
+}
+
+impl Fake {
+    pub(super) fn new(name: WorkloadRef, config_map: &'static str) -> Self {
+        Self {
+            name,
+            config_map,
+            spec: Workload {
+                opt_in: Some("shop".to_owned()),
+                config_maps: [config_map.to_owned()].into(),
+                desired: 2,
+                ..Workload::default()
+            },
+            pods: Vec::new(),
+            restarts: 0,
+            is_broken: false,
+            obstacle: None,
+            is_denied: false,
+            reads_live: false,
+            incidents: Vec::new(),
+            uids: 0,
+        }
+    }
+
+    fn lifetime(&self, pod: &FakePod) -> Option<i64> {
+        let dies_at_once = self.is_broken || pod.has(BAD) || (pod.has(BAD_IN_MAIN) && self.config_map == "shop");
+        let lifetimes = [(dies_at_once, 2), (pod.has(SLOW), 7), (pod.has(LATE), 35)];
+        lifetimes
+            .into_iter()
+            .find_map(|(is_so, seconds)| is_so.then_some(seconds))
+    }
+
+    fn view(&self, pod: &FakePod, now: i64) -> Pod {
+        let (state, why) = match pod.started {
+            None => (PodState::Waiting, "not scheduled"),
+            Some(started) if pod.exits >= 2 && now - started <= 60 => (PodState::Crashing, "crash-looping"),
+            Some(_) if pod.is_ready => (PodState::Ready, ""),
+            Some(_) if pod.was_ready => (PodState::LostReadiness, "it has lost readiness"),
+            Some(_) => (PodState::Starting, "not ready"),
+        };
+        Pod {
+            name: format!("{}-{}", self.name.name, pod.uid),
+            uid: pod.uid.to_string(),
+            restart: pod.restart.clone(),
+            state,
+            why: why.to_owned(),
+            is_ready: pod.is_ready,
+            created: at(pod.created),
+            changed: at(pod.changed),
+            exit: (pod.exits > 0).then(|| Exit {
+                started: at(pod.exited_run),
+                why: "it exited".to_owned(),
+            }),
+        }
+    }
+
+    pub(super) fn observed(&self, now: i64) -> Workload {
+        let count = |is_so: &dyn Fn(&FakePod) -> bool| self.pods.iter().map(|pod| i32::from(is_so(pod))).sum();
+        let updated = count(&|pod| pod.restart == self.spec.restart);
+        let is_refused = self.obstacle == Some(Obstacle::Quota) && updated < self.spec.desired;
+        Workload {
+            total: count(&|_| true),
+            updated,
+            available: count(&|pod| pod.is_ready),
+            create_error: is_refused.then(|| "exceeded quota".to_owned()),
+            pods: Some(self.pods.iter().map(|pod| self.view(pod, now)).collect()),
+            ..self.spec.clone()
+        }
+    }
+
+    /// One second, in which `values` are what a container that starts reads.
+    pub(super) fn tick(&mut self, values: &Values, now: i64) {
+        let mut pods = std::mem::take(&mut self.pods);
+        for pod in &mut pods {
+            self.run(pod, values, now);
+        }
+        self.pods = pods;
+        self.replace_pods(now);
+    }
+
+    fn run(&mut self, pod: &mut FakePod, values: &Values, now: i64) {
+        let Some(started) = pod.started else {
+            if self.obstacle != Some(Obstacle::NoNode) {
+                (pod.started, pod.changed, pod.values) = (Some(now), now, values.clone());
+            }
+            return;
+        };
+        if self.reads_live {
+            pod.values.clone_from(values);
+        }
+        let has_exited = self.lifetime(pod).is_some_and(|lifetime| now - started >= lifetime);
+        let is_flapping = pod.has(FLAPS) && (now - started) % 8 >= 6;
+        let is_ready = !(has_exited || is_flapping || pod.has(HANGS) || now < pod.unready_until);
+        if !is_ready {
+            self.incidents.push((now, pod.values.clone()));
+        }
+        if has_exited {
+            (pod.exits, pod.exited_run) = (pod.exits + 1, started);
+            (pod.started, pod.changed, pod.values) = (Some(now), now, values.clone());
+        }
+        if is_ready != pod.is_ready {
+            (pod.is_ready, pod.changed) = (is_ready, now);
+        }
+        pod.was_ready |= is_ready;
+    }
+
+    /// A StatefulSet waits for every pod, and a `Deployment` only for the new ones.
+    fn replace_pods(&mut self, now: i64) {
+        self.spec.is_observed = true;
+        let is_ordered = self.name.kind == WorkloadKind::StatefulSet;
+        let is_old = |pod: &FakePod| pod.restart != self.spec.restart;
+        let waits = self
+            .pods
+            .iter()
+            .any(|pod| !pod.is_ready && (is_ordered || !is_old(pod)));
+        let desired = usize::try_from(self.spec.desired).expect("a count");
+        let can_create = self.obstacle != Some(Obstacle::Quota);
+        if self.pods.len() == desired && !waits && self.spec.hold.is_none() && can_create {
+            let old = self.pods.iter().position(is_old);
+            old.map(|position| self.pods.remove(position));
+        }
+        self.pods.truncate(desired);
+        if self.pods.len() < desired && can_create {
+            self.uids += 1;
+            self.pods.push(FakePod {
+                uid: self.uids,
+                restart: self.spec.restart.clone(),
+                created: now,
+                changed: now,
+                ..FakePod::default()
+            });
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! The state machine of `spec.watch`, for applications that read over HTTP.
+//!
+//! They see a publish at once, so changes cannot wait for each other. Each bakes from its own publish, and a failure is
+//! blamed on the newest ones: those since the workloads last stayed healthy for a default soak.
+
+use confman_api::projection::Publication;
+use confman_api::safeguards::DEFAULT_SOAK;
+use confman_crds::{DeliveryState as State, WatchProgress, WorkloadStatus};
+use confman_translate::rollout::WatchSettings;
+use jiff::{SignedDuration, Timestamp};
+
+use super::facts::{Actions, Facts, PodState, Workload, duration, revision, time};
+use super::health::{self, RECOVERY, Scope, Signal};
+use super::history::{History, remember};
+use super::plan::STOPPED_POLL;
+use super::{blame, checks};
+
+/// A publish that is noticed later than this is compared with the pod templates of the last poll before it.
+const PROMPT: SignedDuration = SignedDuration::from_secs(15);
+
+/// The settings and stored progress of a watch.
+pub(super) struct Observed<'a> {
+    /// Path of the config namespace.
+    pub(super) path: &'a str,
+    pub(super) settings: &'a WatchSettings,
+    pub(super) stored: WatchProgress,
+    /// What was published after its `delivered_revision`, inherited changes included.
+    pub(super) publications: Vec<Publication>,
+}
+
+/// The progress of a watch that is configured at the log index `revision`.
+pub(super) fn adopted(cluster_id: &str, revision: i64) -> WatchProgress {
+    WatchProgress {
+        cluster_id: cluster_id.to_owned(),
+        first_revision: revision,
+        revision,
+        delivered_revision: revision,
+        suspects_after: revision,
+        ..WatchProgress::default()
+    }
+}
+
+/// The next progress of a watch, and what to do once it is stored.
+pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Actions) {
+    let (mut progress, mut actions) = (observed.stored.clone(), Actions::default());
+    let names = &observed.settings.workloads;
+    progress.workloads = Vec::from_iter(names.iter().map(|name| health::status_of(&progress.workloads, name)));
+    let mut workloads = Vec::new();
+    for (index, name) in names.iter().enumerate() {
+        workloads.push(match facts.workloads.get(name) {
+            Some(Ok(workload)) => {
+                actions.need_pods(name, workload);
+                Ok(workload)
+            }
+            Some(Err(why)) => Err(format!("spec.watch.workloads[{index}]: {why}")),
+            None if facts.workloads.is_empty() => Ok(&*health::NOT_INSTALLED),
+            None => Err(format!(
+                "spec.watch.workloads[{index}]: there is no {name}. Create it, or remove it from the watch"
+            )),
+        });
+    }
+    let planner = Planner {
+        observed,
+        facts,
+        workloads,
+    };
+    if progress.pending_undos.is_empty() {
+        planner.notice_publications(&mut progress);
+        planner.bake(&mut progress, &mut actions);
+    }
+    let undos = blame::undo_steps(
+        &mut progress.pending_undos,
+        progress.failure.as_ref(),
+        &observed.publications,
+    );
+    actions.steps.extend(undos);
+    if progress.workloads.iter().any(|known| known.state == State::Waiting) {
+        actions.requeue_within(STOPPED_POLL);
+    }
+    (progress, actions)
+}
+
+struct Planner<'a> {
+    observed: &'a Observed<'a>,
+    facts: &'a Facts,
+    /// In the order of the spec and of the status.
+    workloads: Vec<Result<&'a Workload, String>>,
+}
+
+impl Planner<'_> {
+    /// What has not finished its bake.
+    fn baking(&self, progress: &WatchProgress) -> History<'_> {
+        let (after, up_to) = (progress.delivered_revision, progress.revision);
+        History::between(&self.observed.publications, after, up_to)
+    }
+
+    fn published_at(&self, publication: &Publication) -> Timestamp {
+        let millis = publication.time.map(confman_api::ids::Timestamp::as_millis);
+        let time = millis.and_then(|millis| Timestamp::from_millisecond(millis).ok());
+        time.unwrap_or(self.facts.now).min(self.facts.now)
+    }
+
+    /// Starts to watch new publications. They join the suspects, unless the earlier ones have proved harmless or have failed.
+    fn notice_publications(&self, progress: &mut WatchProgress) {
+        let newer = History::between(&self.observed.publications, progress.revision, i64::MAX);
+        let (Some(first), Some(last)) = (newer.iter().next(), newer.iter().next_back()) else {
+            return;
+        };
+        let published = self.published_at(first);
+        let baking = self.baking(progress);
+        let mut suspects = baking
+            .changes()
+            .filter(|it| revision(it.index) > progress.suspects_after);
+        let is_unproven = |suspect: &Publication| {
+            let since = time(progress.healthy_since.as_ref()).map(|since| since.max(self.published_at(suspect)));
+            since.is_none_or(|since| published.duration_since(since) < duration(DEFAULT_SOAK))
+        };
+        let is_stopped = progress.failure.is_some() || progress.blocked.is_some();
+        if is_stopped || !suspects.next_back().is_some_and(is_unproven) {
+            (progress.suspects_after, progress.started_at) = (progress.revision, Some(published.to_string()));
+            (progress.failure, progress.change_blamed, progress.checks) = (None, false, Vec::new());
+            for (known, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
+                self.record_baseline(known, workload.as_ref().ok().copied(), published);
+            }
+        }
+        progress.revision = revision(last.index);
+        let baking = self.baking(progress);
+        remember(&mut progress.replaced, baking.changes().filter(|it| it.is_replaced));
+    }
+
+    /// Records how a workload was at the time of a publish, by what its pods tell of the past.
+    fn record_baseline(&self, known: &mut WorkloadStatus, workload: Option<&Workload>, published: Timestamp) {
+        let Some(workload) = workload else {
+            return (known.was_healthy, known.template) = (false, None);
+        };
+        let had_crashed = known.crash_loop.is_some() || known.state == State::Failed;
+        // Pods report whole seconds.
+        let was_failing = workload.pods().iter().any(|pod| {
+            let is_older = pod.changed.as_second() < published.as_second();
+            let is_failing = pod.state == PodState::LostReadiness || health::is_failing(pod, published);
+            (is_older && is_failing) || (had_crashed && pod.state == PodState::Crashing)
+        });
+        known.was_healthy = health::is_settled(workload) && !was_failing;
+        if known.template.is_none() || self.facts.now.duration_since(published) < PROMPT {
+            known.template = Some(workload.template.clone());
+        }
+        (known.interruptions, known.crash_loop) = (0, None);
+    }
+
+    fn bake(&self, progress: &mut WatchProgress, actions: &mut Actions) {
+        if self.baking(progress).changes().next().is_some() {
+            let signal = self.assess(progress, actions);
+            self.deliver(progress, signal, actions);
+        }
+        if self.baking(progress).changes().next().is_none() {
+            self.idle(progress);
+        }
+    }
+
+    fn idle(&self, progress: &mut WatchProgress) {
+        (progress.delivered_revision, progress.suspects_after) = (progress.revision, progress.revision);
+        (progress.failure, progress.change_blamed, progress.blocked) = (None, false, None);
+        (progress.started_at, progress.healthy_since, progress.checks) = (None, None, Vec::new());
+        for (known, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
+            health::record_idle(known, workload.as_ref().copied());
+            known.template = workload.as_ref().ok().map(|workload| workload.template.clone());
+        }
+    }
+
+    /// Whether it names workloads, none of which has a pod that could read a change.
+    fn has_no_readers(&self) -> bool {
+        let is_empty = |workload: &Result<&Workload, String>| workload.as_ref().is_ok_and(|it| it.desired == 0);
+        !self.workloads.is_empty() && self.workloads.iter().all(is_empty)
+    }
+
+    /// Assesses pods and checks, and records a failure.
+    fn assess(&self, progress: &mut WatchProgress, actions: &mut Actions) -> Signal {
+        let (settings, now) = (self.observed.settings, self.facts.now);
+        let scope = Scope {
+            restart: None,
+            has_reloaded: &|_| false,
+            deadline: settings.deadline,
+            now,
+        };
+        let mut signal = Signal::Healthy;
+        for (known, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
+            signal = signal.max(health::assess(known, workload.as_ref().copied(), &scope, actions));
+        }
+        let mut pods = self.workloads.iter().flatten().flat_map(|workload| workload.pods());
+        let has_reader = pods.any(|pod| !matches!(pod.state, PodState::Waiting | PodState::Terminating));
+        let mut failed_check = None;
+        progress.blocked = None;
+        if has_reader || self.workloads.is_empty() {
+            let started = time(progress.started_at.as_ref()).unwrap_or(now);
+            let (rules, deadline) = (&settings.checks, settings.deadline);
+            let outcome = checks::assess(&mut progress.checks, rules, started, deadline, self.facts, actions);
+            (signal, failed_check, progress.blocked) = (signal.max(outcome.signal), outcome.failure, outcome.blocked);
+        }
+        let failure = blame::failure(&progress.workloads, &self.workloads, failed_check);
+        let is_new = |it: &blame::Failure| progress.failure.is_none() || it.other_cause.is_none();
+        if let Some(failure) = failure.filter(|it| !progress.change_blamed && is_new(it)) {
+            let baking = self.baking(progress);
+            let suspects = baking
+                .changes()
+                .filter(|it| revision(it.index) > progress.suspects_after);
+            let cause = format!("watch failed: {}", failure.why);
+            let (message, undos) = blame::verdict(cause, failure.other_cause, suspects, self.observed.path);
+            (progress.failure, progress.pending_undos) = (Some(message), undos);
+            progress.change_blamed = failure.other_cause.is_none();
+        }
+        signal
+    }
+
+    /// Delivers the changes after which everything has been healthy for the bake time.
+    fn deliver(&self, progress: &mut WatchProgress, signal: Signal, actions: &mut Actions) {
+        let now = self.facts.now;
+        let is_steady = signal.has_lasted(RECOVERY, &mut progress.healthy_since, now, actions);
+        if is_steady {
+            (progress.failure, progress.change_blamed) = (None, false);
+        }
+        let since = time(progress.healthy_since.as_ref());
+        let Some(since) = since.filter(|_| signal == Signal::Healthy && progress.failure.is_none()) else {
+            return;
+        };
+        for publication in self.baking(progress).iter() {
+            let left =
+                duration(self.observed.settings.bake) - now.duration_since(since.max(self.published_at(publication)));
+            if left.is_positive() && !self.has_no_readers() {
+                return actions.requeue_within(left.unsigned_abs());
+            }
+            progress.delivered_revision = revision(publication.index);
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! Reduces `Deployment`s, `StatefulSet`s and `DaemonSet`s to what a rollout needs of them.
+
+use std::collections::BTreeSet;
+
+use confman_api::digest::Digest;
+use confman_crds::{ROLLOUT_OPT_IN, ROLLOUT_RESTART};
+use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec, Probe};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
+use kube::core::Selector;
+
+use super::facts::Workload;
+use super::pod::detailed;
+use crate::controllers::config_map::short;
+
+const PAUSED: &str = "it is paused, so its pods keep the old values. Resume it with kubectl rollout resume";
+const ON_DELETE: &str = "its updateStrategy is OnDelete. Delete its pods to give them the change, or use RollingUpdate";
+const PARTITIONED: &str = "updateStrategy.rollingUpdate.partition keeps some pods on the old values. Lower it to 0";
+/// Prefixes of pod template annotations that restart pods or describe the platform, and change nothing that a pod runs.
+const NEUTRAL_ANNOTATIONS: [&str; 4] = [
+    ROLLOUT_RESTART,
+    "kubectl.kubernetes.io/restartedAt",
+    "reloader.stakater.com/",
+    "autopilot.gke.io/",
+];
+/// Prefix of the environment variables by which Reloader restarts pods.
+const RELOADER_VARIABLE: &str = "STAKATER_";
+/// Seconds for the kubelet's first back-off and the start of a container.
+const RESTART_SECONDS: u32 = 10;
+
+pub(super) fn of_deployment(object: Deployment) -> Workload {
+    let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
+    let mut conditions = status.conditions.iter().flatten();
+    let refused = conditions.find(|found| found.type_ == "ReplicaFailure" && found.status == "True");
+    Workload {
+        create_error: refused.map(|found| detailed("ReplicaFailure", found.message.as_deref())),
+        hold: (spec.paused == Some(true)).then_some(PAUSED),
+        desired: spec.replicas.unwrap_or(1),
+        total: status.replicas.unwrap_or(0),
+        updated: status.updated_replicas.unwrap_or(0),
+        available: status.available_replicas.unwrap_or(0),
+        ..common(
+            &object.metadata,
+            status.observed_generation,
+            spec.selector,
+            &spec.template,
+        )
+    }
+}
+
+pub(super) fn of_stateful_set(object: StatefulSet) -> Workload {
+    let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
+    let strategy = spec.update_strategy.unwrap_or_default();
+    let partition = strategy.rolling_update.and_then(|update| update.partition);
+    let on_delete = (strategy.type_.as_deref() == Some("OnDelete")).then_some(ON_DELETE);
+    Workload {
+        hold: on_delete.or((partition > Some(0)).then_some(PARTITIONED)),
+        desired: spec.replicas.unwrap_or(1),
+        total: status.replicas,
+        updated: status.updated_replicas.unwrap_or(0),
+        available: status.available_replicas.unwrap_or(0),
+        ..common(
+            &object.metadata,
+            status.observed_generation,
+            spec.selector,
+            &spec.template,
+        )
+    }
+}
+
+pub(super) fn of_daemon_set(object: DaemonSet) -> Workload {
+    let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
+    let strategy = spec.update_strategy.and_then(|strategy| strategy.type_);
+    Workload {
+        hold: (strategy.as_deref() == Some("OnDelete")).then_some(ON_DELETE),
+        desired: status.desired_number_scheduled,
+        total: status.current_number_scheduled,
+        updated: status.updated_number_scheduled.unwrap_or(0),
+        available: status.number_available.unwrap_or(0),
+        ..common(
+            &object.metadata,
+            status.observed_generation,
+            spec.selector,
+            &spec.template,
+        )
+    }
+}
+
+fn common(
+    metadata: &ObjectMeta,
+    observed: Option<i64>,
+    selector: LabelSelector,
+    template: &PodTemplateSpec,
+) -> Workload {
+    let annotation = |metadata: &ObjectMeta, name: &str| metadata.annotations.as_ref()?.get(name).cloned();
+    Workload {
+        uid: metadata.uid.clone().unwrap_or_default(),
+        opt_in: annotation(metadata, ROLLOUT_OPT_IN),
+        config_maps: template.spec.as_ref().map(config_maps).unwrap_or_default(),
+        restart: template
+            .metadata
+            .as_ref()
+            .and_then(|of| annotation(of, ROLLOUT_RESTART)),
+        template: template_digest(template),
+        liveness_seconds: template.spec.as_ref().map_or(0, liveness_seconds),
+        is_observed: observed >= metadata.generation,
+        // The API server has validated it. Pods are also told apart by their owner.
+        selector: Selector::try_from(selector).unwrap_or_default().to_string(),
+        ..Workload::default()
+    }
+}
+
+fn template_digest(template: &PodTemplateSpec) -> String {
+    let mut metadata = template.metadata.clone().unwrap_or_default();
+    let is_neutral = |name: &str| NEUTRAL_ANNOTATIONS.iter().any(|prefix| name.starts_with(prefix));
+    let annotations = metadata.annotations.get_or_insert_default();
+    annotations.retain(|name, _| !is_neutral(name));
+    let mut spec = template.spec.clone();
+    if let Some(spec) = &mut spec {
+        for container in spec
+            .containers
+            .iter_mut()
+            .chain(spec.init_containers.iter_mut().flatten())
+        {
+            let mut env = container.env.take().unwrap_or_default();
+            env.retain(|variable| !variable.name.starts_with(RELOADER_VARIABLE));
+            container.env = Some(env).filter(|env| !env.is_empty());
+        }
+    }
+    short(&Digest::of_canonical(&(metadata, spec)).to_string())
+}
+
+/// A container that hangs ignores SIGTERM too, so each failure takes the grace period. Unset fields have Kubernetes' defaults.
+fn liveness_seconds(spec: &PodSpec) -> u32 {
+    let until_killed = |probe: &Probe| {
+        let period = probe
+            .period_seconds
+            .unwrap_or(10)
+            .max(probe.timeout_seconds.unwrap_or(1));
+        let failing = i64::from(period) * i64::from(probe.failure_threshold.unwrap_or(3));
+        let grace = probe
+            .termination_grace_period_seconds
+            .or(spec.termination_grace_period_seconds);
+        (failing + i64::from(probe.initial_delay_seconds.unwrap_or(0))).saturating_add(grace.unwrap_or(30))
+    };
+    let containers = spec.containers.iter().chain(spec.init_containers.iter().flatten());
+    let slowest = containers.flat_map(|it| &it.liveness_probe).map(until_killed).max();
+    slowest.map_or(0, |seconds| {
+        let once = u32::try_from(seconds).unwrap_or(u32::MAX);
+        once.saturating_add(RESTART_SECONDS).saturating_mul(2)
+    })
+}
+
+fn config_maps(spec: &PodSpec) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for container in spec.containers.iter().chain(spec.init_containers.iter().flatten()) {
+        let all = container.env_from.iter().flatten();
+        names.extend(all.filter_map(|from| Some(from.config_map_ref.as_ref()?.name.clone())));
+        let single = container.env.iter().flatten().filter_map(|env| env.value_from.as_ref());
+        names.extend(single.filter_map(|from| Some(from.config_map_key_ref.as_ref()?.name.clone())));
+    }
+    for volume in spec.volumes.iter().flatten() {
+        names.extend(volume.config_map.iter().map(|source| source.name.clone()));
+        let sources = volume.projected.iter().flat_map(|of| of.sources.iter().flatten());
+        names.extend(sources.filter_map(|source| Some(source.config_map.as_ref()?.name.clone())));
+    }
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn deployment(annotations: &Value, container: &Value) -> Workload {
+        let mut container = container.clone();
+        container["name"] = json!("app");
+        let template = json!({"metadata": {"annotations": annotations}, "spec": {"containers": [container]}});
+        let object = json!({"spec": {"selector": {}, "template": template}});
+        of_deployment(serde_json::from_value(object).expect("a Deployment"))
+    }
+
+    #[test]
+    fn restarts_by_reloader_kubectl_or_a_rollout_leave_the_template_digest() {
+        let env = |name: &str| json!({"env": [{"name": name, "value": "1"}]});
+        let none = json!({});
+        for (annotations, container, is_same) in [
+            (json!({ROLLOUT_RESTART: "7-b"}), none.clone(), true),
+            (
+                json!({"reloader.stakater.com/last-reloaded-from": "{}"}),
+                none.clone(),
+                true,
+            ),
+            (json!({"kubectl.kubernetes.io/restartedAt": "now"}), none.clone(), true),
+            (json!({"autopilot.gke.io/warden-version": "33"}), none.clone(), true),
+            (none.clone(), env("STAKATER_SHOP_CONFIGMAP"), true),
+            (none.clone(), env("WORKERS"), false),
+            (none.clone(), json!({"image": "v2"}), false),
+            (json!({"checksum/config": "a"}), none.clone(), false),
+        ] {
+            let is_unchanged = deployment(&annotations, &container).template == deployment(&none, &none).template;
+            assert_eq!(is_unchanged, is_same, "{annotations} {container}");
+        }
+    }
+
+    #[test]
+    fn two_liveness_failures_take_the_probes_time_twice() {
+        let slow = json!({"initialDelaySeconds": 60, "periodSeconds": 30, "failureThreshold": 5});
+        for (probe, seconds) in [(Value::Null, 0), (json!({}), 140), (slow, 500)] {
+            let workload = deployment(&json!({}), &json!({"livenessProbe": probe}));
+            assert_eq!(workload.liveness_seconds, seconds, "{probe}");
+        }
+    }
+
+    #[test]
+    fn config_maps_are_found_wherever_a_pod_can_use_them() {
+        let spec = json!({"containers": [{"name": "a", "envFrom": [{"configMapRef": {"name": "all"}}]}],
+            "initContainers": [{"name": "b", "env": [{"name": "A", "valueFrom": {"configMapKeyRef": {"name": "one", "key": "a"}}}]}],
+            "volumes": [{"name": "c", "configMap": {"name": "files"}},
+                {"name": "d", "projected": {"sources": [{"configMap": {"name": "projected"}}]}}]});
+        let found = config_maps(&serde_json::from_value(spec).expect("a pod"));
+        assert_eq!(Vec::from_iter(found), ["all", "files", "one", "projected"]);
+    }
+
+    #[test]
+    fn workloads_that_do_not_replace_their_pods_say_so() {
+        let with = |name: &str, value: Value| json!({"spec": {"selector": {}, "template": {}, name: value}});
+        let set =
+            |strategy| of_stateful_set(serde_json::from_value(with("updateStrategy", strategy)).expect("a set")).hold;
+        assert_eq!(set(json!({"type": "OnDelete"})), Some(ON_DELETE));
+        assert_eq!(set(json!({"rollingUpdate": {"partition": 2}})), Some(PARTITIONED));
+        assert_eq!(set(json!({"rollingUpdate": {"partition": 0}})), None);
+        let daemons = serde_json::from_value(with("updateStrategy", json!({"type": "OnDelete"}))).expect("a set");
+        assert_eq!(of_daemon_set(daemons).hold, Some(ON_DELETE));
+        let paused = serde_json::from_value(with("paused", json!(true))).expect("a Deployment");
+        assert_eq!(of_deployment(paused).hold, Some(PAUSED));
+    }
+}

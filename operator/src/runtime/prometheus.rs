@@ -1,0 +1,279 @@
+//! Evaluates the queries of checks against the Prometheus that a `ConfmanCluster` names, within limits of time, size and rate.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use confman_crds::{ConfmanCluster, Prometheus as Settings};
+use confman_translate::text::{cut, printable};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Secret;
+use kube::{Api, ResourceExt as _};
+use reqwest::Url;
+use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
+use rustls::{ClientConfig, RootCertStore};
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject as _;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use tokio::sync::Semaphore;
+
+use crate::error::with_causes;
+use crate::uid_map::UidMap;
+
+/// Limit for one query, and for its wait in the queue.
+const TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_RESPONSE_BYTES: usize = 256 * 1024;
+/// Queries to one cluster's Prometheus at a time.
+const SLOTS: usize = 8;
+/// A slot is used at most once in this time, which makes 20 queries a second.
+const SLOT_TIME: Duration = Duration::from_millis(400);
+/// Resolution of a query over a range.
+const STEP: &str = "15s";
+/// A client is built anew after this, with the token and CA that its Secret has then.
+const CLIENT_LIFETIME: Duration = Duration::from_mins(1);
+/// Longest error of Prometheus that is repeated.
+const MAX_ERROR_BYTES: usize = 300;
+
+/// A `PromQL` query over a range of time.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Query {
+    pub(crate) promql: String,
+    pub(crate) start: Timestamp,
+    pub(crate) end: Timestamp,
+}
+
+/// The client of each cluster. Cheap to clone.
+#[derive(Clone, Default)]
+pub(crate) struct Clients {
+    pub(crate) by_cluster: UidMap<(Settings, Instant, Client)>,
+}
+
+impl Clients {
+    /// The client for `cluster`, or what is wrong with its settings.
+    pub(crate) async fn get(&self, cluster: &ConfmanCluster, kubernetes: &kube::Client) -> Result<Client, String> {
+        let (uid, name) = (cluster.uid().unwrap_or_default(), cluster.name_any());
+        let Some(settings) = &cluster.spec.prometheus else {
+            return Err(format!("ConfmanCluster {name} has no spec.prometheus"));
+        };
+        let cached = self.by_cluster.of(&uid, Clone::clone);
+        if let Some((built_for, built, client)) = &cached
+            && built_for == settings
+            && built.elapsed() < CLIENT_LIFETIME
+        {
+            return Ok(client.clone());
+        }
+        let build = async {
+            let secrets = Api::<Secret>::namespaced(kubernetes.clone(), &cluster.namespace().unwrap_or_default());
+            let secret = match &settings.secret_ref {
+                Some(secret) => secrets.get(&secret.name).await.context("read its Secret")?,
+                None => Secret::default(),
+            };
+            let [token, ca] = ["token", "ca.crt"].map(|entry| crate::secret::text(&secret, entry));
+            let is_used = settings.secret_ref.is_none() || token.is_some() || ca.is_some();
+            anyhow::ensure!(is_used, "its Secret has neither token nor ca.crt");
+            Client::new(&settings.url, token, ca)
+        };
+        let built = build.await;
+        let mut client =
+            built.map_err(|error| format!("spec.prometheus of ConfmanCluster {name}: {}", with_causes(&*error)))?;
+        if let Some((_, _, earlier)) = cached {
+            client.slots = earlier.slots;
+        }
+        self.by_cluster
+            .set(&uid, (settings.clone(), Instant::now(), client.clone()));
+        Ok(client)
+    }
+}
+
+/// Queries one Prometheus.
+#[derive(Clone)]
+pub(crate) struct Client {
+    http: reqwest::Client,
+    url: Url,
+    slots: Arc<Semaphore>,
+}
+
+#[derive(Deserialize)]
+struct Response {
+    data: Option<Matrix>,
+    error: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Matrix {
+    result: Vec<Series>,
+}
+
+#[derive(Deserialize)]
+struct Series {
+    /// Absent from a series of native histograms.
+    #[serde(default)]
+    values: Vec<(IgnoredAny, String)>,
+}
+
+impl Client {
+    fn new(url: &str, token: Option<&str>, ca_pem: Option<&str>) -> anyhow::Result<Self> {
+        let url = Url::parse(&format!("{}/api/v1/query_range", url.trim_end_matches('/'))).context("url")?;
+        let mut roots = RootCertStore::empty();
+        if let Some(pem) = ca_pem {
+            for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
+                roots.add(certificate.context("ca.crt")?).context("ca.crt")?;
+            }
+            anyhow::ensure!(!roots.is_empty(), "ca.crt has no certificate in PEM");
+        } else if url.scheme() == "https" {
+            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        }
+        let mut headers = HeaderMap::new();
+        if let Some(token) = token {
+            let mut value = HeaderValue::try_from(format!("Bearer {}", token.trim())).context("token")?;
+            value.set_sensitive(true);
+            headers.insert(AUTHORIZATION, value);
+        }
+        let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots)
+            .with_no_client_auth();
+        let http = reqwest::Client::builder()
+            .tls_backend_preconfigured(tls)
+            .no_proxy()
+            .redirect(reqwest::redirect::Policy::none())
+            .default_headers(headers)
+            .timeout(TIMEOUT)
+            .build()?;
+        let slots = Arc::new(Semaphore::new(SLOTS));
+        Ok(Self { http, url, slots })
+    }
+
+    /// Every value of every series of the result, or why there is none.
+    pub(crate) async fn query(&self, query: &Query) -> Result<Vec<f64>, String> {
+        let slot = tokio::time::timeout(TIMEOUT, self.slots.clone().acquire_owned()).await;
+        let Ok(Ok(slot)) = slot else {
+            return Err("too many queries are waiting for Prometheus".to_owned());
+        };
+        let free_at = tokio::time::Instant::now() + SLOT_TIME;
+        let result = self.send(query).await;
+        tokio::spawn(async move {
+            tokio::time::sleep_until(free_at).await;
+            drop(slot);
+        });
+        result
+    }
+
+    async fn send(&self, query: &Query) -> Result<Vec<f64>, String> {
+        let mut url = self.url.clone();
+        url.query_pairs_mut()
+            .append_pair("query", &query.promql)
+            .append_pair("start", &query.start.to_string())
+            .append_pair("end", &query.end.to_string())
+            .append_pair("step", STEP)
+            .append_pair("timeout", &format!("{}s", TIMEOUT.as_secs()));
+        // The URL has the time in it, and would change the status with every attempt.
+        let unreachable =
+            |error: reqwest::Error| format!("Prometheus is unreachable: {}", with_causes(&error.without_url()));
+        let mut response = self.http.get(url).send().await.map_err(unreachable)?;
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
+            body.extend_from_slice(&chunk);
+            if body.len() > MAX_RESPONSE_BYTES {
+                let limit = MAX_RESPONSE_BYTES / 1024;
+                return Err(format!(
+                    "the result is over {limit} KiB; aggregate it, such as with sum or max"
+                ));
+            }
+        }
+        values(response.status(), &body)
+    }
+}
+
+/// Only the `error` of a Prometheus response is repeated: another server's body is not for those who read the status.
+fn values(status: http::StatusCode, body: &[u8]) -> Result<Vec<f64>, String> {
+    let unexpected = || format!("Prometheus answers with status {status} and no query result");
+    let response: Response = serde_json::from_slice(body).map_err(|_| unexpected())?;
+    if let Some(error) = response.error {
+        let error = cut(&printable(&error), MAX_ERROR_BYTES);
+        return Err(format!("Prometheus refuses the query: {error}"));
+    }
+    let matrix = response.data.filter(|_| status.is_success()).ok_or_else(unexpected)?;
+    let samples = matrix.result.iter().flat_map(|series| &series.values);
+    samples
+        .map(|(_, value)| value.parse().map_err(|_| unexpected()))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::extract::RawQuery;
+    use axum::response::Redirect;
+    use axum::routing::get;
+
+    use super::*;
+
+    #[test]
+    fn responses_give_values_or_a_cause() {
+        let matrix =
+            |series: &str| format!(r#"{{"status":"success","data":{{"resultType":"matrix","result":[{series}]}}}}"#);
+        let parsed =
+            |status, body: &str| values(http::StatusCode::from_u16(status).expect("a status"), body.as_bytes());
+        let two =
+            r#"{"metric":{},"values":[[1.5,"0.25"],[16.5,"+Inf"]]},{"metric":{"a":"b"},"values":[[1.5,"1e-07"]]}"#;
+        assert_eq!(parsed(200, &matrix(two)), Ok(vec![0.25, f64::INFINITY, 1e-7]));
+        assert_eq!(parsed(200, &matrix("")), Ok(Vec::new()));
+        let not_a_number = parsed(200, &matrix(r#"{"values":[[1,"NaN"]]}"#));
+        assert!(not_a_number.is_ok_and(|values| values[0].is_nan()));
+        let refused = parsed(
+            400,
+            r#"{"status":"error","errorType":"bad_data","error":"1:5: parse error"}"#,
+        );
+        assert_eq!(
+            refused,
+            Err("Prometheus refuses the query: 1:5: parse error".to_owned())
+        );
+        for (status, body) in [
+            (401, "<html>internal</html>"),
+            (200, "{}"),
+            (200, ""),
+            (500, &matrix("")),
+        ] {
+            let error = parsed(status, body).expect_err(body);
+            assert!(
+                error.contains(&status.to_string()) && !error.contains("html"),
+                "{error}"
+            );
+        }
+    }
+
+    /// Prometheus itself neither redirects nor floods; `make rollouts` queries a real one.
+    #[tokio::test]
+    async fn the_token_is_sent_and_redirects_and_large_results_are_refused() {
+        let echo = async |headers: HeaderMap, RawQuery(query): RawQuery| {
+            let error = format!("{:?} {}", headers[AUTHORIZATION], query.unwrap_or_default());
+            serde_json::json!({"error": error}).to_string()
+        };
+        let routes = axum::Router::new()
+            .route("/echo/api/v1/query_range", get(echo))
+            .route(
+                "/large/api/v1/query_range",
+                get(async || " ".repeat(MAX_RESPONSE_BYTES + 1)),
+            )
+            .fallback(async || Redirect::temporary("/echo/api/v1/query_range"));
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let address = listener.local_addr().expect("an address");
+        tokio::spawn(axum::serve(listener, routes).into_future());
+        let query = Query {
+            promql: "a&b #".to_owned(),
+            start: Timestamp::UNIX_EPOCH,
+            end: Timestamp::UNIX_EPOCH,
+        };
+        for (prefix, expected) in [
+            ("echo/", r#""Bearer t1" query=a%26b+%23&start=1970"#),
+            ("large", "over 256 KiB"),
+            ("moved", "status 307"),
+        ] {
+            let client = Client::new(&format!("http://{address}/{prefix}"), Some("t1\n"), None).expect("a client");
+            let error = client.query(&query).await.expect_err(prefix);
+            assert!(error.contains(expected), "{error}");
+        }
+        assert!(Client::new("https://localhost", None, Some("no certificate")).is_err());
+    }
+}
