@@ -10,6 +10,8 @@ pub mod kubernetes;
 pub mod nodes;
 pub mod people;
 pub mod processes;
+pub(crate) mod prometheus;
 pub mod release;
+pub(crate) mod watcher;
 
 pub use confman_tidy::repository_root;

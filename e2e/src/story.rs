@@ -15,6 +15,7 @@ mod reading;
 mod readme;
 mod recording;
 mod rollout;
+mod rollout_cases;
 mod rollout_variants;
 pub mod shell;
 mod teams;
@@ -37,6 +38,7 @@ pub use lifecycle::LIFECYCLE;
 pub use measure::{measure_approval_to_read, median};
 pub use readme::quick_start;
 pub use recording::record_resources;
+pub use rollout_cases::RolloutCases;
 pub use rollout_variants::ROLLOUTS;
 
 /// What the story declares, and whoever tries Confman.

@@ -24,6 +24,7 @@ spec:
     - configMapName: checkout
       format: keys
       rollout:
+        bake: 5s
         stages:
           - name: canary
             soak: 20s

@@ -5,7 +5,7 @@ use crate::harness::console::Look;
 use crate::harness::kubectl::is_true;
 
 /// An admin of `/` beside whoever installs.
-const OTHER_ADMIN: &str = "platform";
+pub(super) const OTHER_ADMIN: &str = "platform";
 
 /// The admin gives a role to somebody new, and it holds once the other admin of the samples agrees.
 ///

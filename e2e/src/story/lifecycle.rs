@@ -156,13 +156,23 @@ fn upgrade_operator_during_a_rollout(stage: &mut Stage<'_>) -> anyhow::Result<()
     let before = stage.admin(&canary_generation)?;
     upgrade_operator(stage)?;
     stage.admin(&["rollout", "resume", "deployment", CHECKOUT])?;
-    stage.await_condition("publishrequest", &request, "Delivered")?;
-    stage.await_condition("configset", CHECKOUT, "Delivered")?;
+    await_all_stages(stage, "publishrequest", &request)?;
+    await_all_stages(stage, "configset", CHECKOUT)?;
     anyhow::ensure!(
         stage.admin(&canary_generation)? == before,
         "the canary was restarted again"
     );
     Ok(())
+}
+
+/// Waits until every stage has passed. A rollout that release 0.2.0 declared then bakes for the default ten minutes.
+fn await_all_stages(stage: &Stage<'_>, kind: &str, name: &str) -> anyhow::Result<()> {
+    stage.wait_for(kind, name, |object| {
+        Ok(match condition(object, "Delivered") {
+            Some(delivered) if delivered["reason"] == "Baking" => Look::Found(()),
+            _ => is_true(object, "Delivered"),
+        })
+    })
 }
 
 fn upgrade(stage: &mut Stage<'_>) -> anyhow::Result<String> {

@@ -56,7 +56,12 @@ pub(super) fn start(stage: &Stage<'_>) -> anyhow::Result<String> {
 
 /// Applies the service, and waits until it runs.
 pub(super) fn deploy(stage: &Stage<'_>) -> anyhow::Result<()> {
-    let manifest = stage.manifest(SERVICE)?;
+    let mut replacements = stage.replacements.clone();
+    if matches!(&stage.released, Some((release, _)) if release.version == "0.2.0") {
+        // That release's CRD has no such field.
+        replacements.push(("        bake: 5s\n".to_owned(), String::new()));
+    }
+    let manifest = images::copy(SERVICE, &stage.folder, &replacements)?;
     stage.kubectl.briefly(stage.console, &["apply", "-f", &manifest])?;
     await_new_namespace(stage, CHECKOUT)?;
     for name in [CANARY, CHECKOUT] {
@@ -97,16 +102,6 @@ pub(super) fn change(stage: &Stage<'_>, name: &str, value: &str) -> anyhow::Resu
         ("\n  name: checkout\n".to_owned(), format!("\n  name: {name}\n")),
     ];
     ask(stage, name, &images::copy(VALUES, &stage.folder, &replacements)?)
-}
-
-/// Waits until the status of the stage at `place` has `field`.
-pub(super) fn await_stage(stage: &Stage<'_>, place: usize, field: &str) -> anyhow::Result<()> {
-    let pointer = format!("/status/rollouts/0/stages/{place}/{field}");
-    stage.wait_for("confignamespace", CHECKOUT, |object| {
-        Ok(object
-            .pointer(&pointer)
-            .map_or_else(|| Look::NotYet(format!("no {pointer}")), |_| Look::Found(())))
-    })
 }
 
 /// bob approves; gives the time just before.

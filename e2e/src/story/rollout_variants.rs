@@ -6,7 +6,7 @@ use std::time::Instant;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::rollout::{CANARY, CHECKOUT, approve, await_stage, await_undo, await_undone, change, deploy, main_stage};
+use super::rollout::{CANARY, CHECKOUT, approve, await_undo, await_undone, change, deploy, main_stage};
 use super::{
     CONFIG_SETS, NAMESPACE, OPERATOR_LOGS, PATIENCE, PODS, REQUESTER, ROLLOUT_STATUS, SYSTEM, Stage, Step, plugin,
 };
@@ -80,7 +80,7 @@ fn deliver(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let request = change(stage, CHECKOUT, "WORKERS: 4")?;
     approve(stage, &request)?;
     for place in [0, 1] {
-        await_stage(stage, place, "restart")?;
+        await_generation(stage, place, before[place] + 1)?;
         kill_operator(stage)?;
     }
     stage.await_condition("publishrequest", &request, "Delivered")?;
@@ -95,19 +95,22 @@ fn deliver(stage: &mut Stage<'_>) -> anyhow::Result<String> {
 }
 
 fn kill_at_each_step(stage: &mut Stage<'_>) -> anyhow::Result<String> {
-    type Moment = fn(&Stage<'_>) -> anyhow::Result<()>;
+    /// Gets the generation of the canary before the change.
+    type Moment = fn(&Stage<'_>, u64) -> anyhow::Result<()>;
     let moments: [(&str, Moment); 4] = [
-        ("at the publish", |_| Ok(())),
-        ("at the restart", |stage| await_stage(stage, 0, "restart")),
-        ("at the first crash", await_first_crash),
-        ("after the undo", await_undone_content),
+        ("at the publish", |_, _| Ok(())),
+        ("at the restart", |stage, before| await_generation(stage, 0, before + 1)),
+        ("at the first crash", |stage, _| await_first_crash(stage)),
+        ("at the return to the old value", |stage, before| {
+            await_generation(stage, 0, before + 2)
+        }),
     ];
     let mut times = Vec::new();
     for (workers, (moment, wait)) in (501..).zip(moments) {
         let (before, main) = (generations(stage)?, main_stage(stage)?);
         let request = change(stage, CHECKOUT, &format!("WORKERS: {workers}"))?;
         let approved = approve(stage, &request)?;
-        wait(stage)?;
+        wait(stage, before[0])?;
         kill_operator(stage)?;
         let took = await_undo(stage, &request, CANARY, approved)?;
         times.push(format!("{moment}: {}", seconds(took)));
@@ -129,7 +132,7 @@ fn publish_meanwhile(stage: &mut Stage<'_>) -> anyhow::Result<String> {
     let bad = change(stage, CHECKOUT, "WORKERS: 600")?;
     let innocent = change(stage, "checkout-looks", "COLOUR: green")?;
     let approved = approve(stage, &bad)?;
-    await_stage(stage, 0, "restart")?;
+    await_generation(stage, 0, before[0] + 1)?;
     approve(stage, &innocent)?;
     let took = await_undo(stage, &bad, CANARY, approved)?;
     anyhow::ensure!(main_stage(stage)? == main, "the main Deployment was touched");
@@ -189,13 +192,13 @@ fn await_first_crash(stage: &Stage<'_>) -> anyhow::Result<()> {
     })
 }
 
-/// Waits until the canary has failed, and its `ConfigMap` has the old value again.
-fn await_undone_content(stage: &Stage<'_>) -> anyhow::Result<()> {
-    await_stage(stage, 0, "failedRevision")?;
-    stage.wait_for("configmap", CANARY, |map| {
-        Ok(match text_at(map, "/data/WORKERS") {
-            "4" => Look::Found(()),
-            other => Look::NotYet(format!("WORKERS is {other}")),
+/// Waits until restarts have raised the generation of the workload at `index` of [`WORKLOADS`] to `generation`.
+fn await_generation(stage: &Stage<'_>, index: usize, generation: u64) -> anyhow::Result<()> {
+    let (kind, name) = WORKLOADS[index];
+    stage.wait_for(kind, name, |workload| {
+        Ok(match workload["metadata"]["generation"].as_u64() {
+            Some(now) if now >= generation => Look::Found(()),
+            other => Look::NotYet(format!("its generation is {other:?}")),
         })
     })
 }

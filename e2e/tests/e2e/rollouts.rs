@@ -2,14 +2,15 @@
 
 use confman_e2e::harness::console::Console;
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
-use confman_e2e::story;
+use confman_e2e::story::{self, RolloutCases};
 
 #[test]
 #[ignore = "takes minutes on a Kubernetes with real pods: `make rollouts`"]
-fn a_bad_value_is_undone_whenever_the_operator_dies_or_more_is_published() -> anyhow::Result<()> {
+fn rollouts_undo_bad_values_and_spare_good_ones() -> anyhow::Result<()> {
+    let cases = RolloutCases::select(&std::env::var("CONFMAN_ROLLOUT_CASES").unwrap_or_default())?;
     let name = format!("confman-rollouts-{}", std::process::id());
     // Only the local Kubernetes has processes that can be killed from here.
     Kubernetes::lent(&Console::default(), &name, Origin::Local, |console, kubernetes| {
-        story::begin(console, kubernetes)?.play(story::ROLLOUTS)
+        cases.run(&mut story::begin(console, kubernetes)?)
     })
 }

@@ -1,5 +1,7 @@
 //! `reader`: what a service does with Confman, as the story's pod runs it. Plain HTTP, one API key from the environment.
 
+mod serve;
+
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
@@ -25,6 +27,14 @@ enum Arguments {
         #[arg(long, default_value_t = 100)]
         most: u32,
     },
+    /// Serves probes and metrics on port 8080, and fails in the way that the variable `MODE` selects.
+    Serve {
+        /// The label `workload` of its metrics.
+        workload: String,
+        /// Poll this URL for the mode instead of reading the variable.
+        #[arg(long)]
+        poll: Option<String>,
+    },
 }
 
 /// Pause between two reads.
@@ -49,6 +59,16 @@ async fn main() -> anyhow::Result<()> {
             anyhow::ensure!(workers <= most, "WORKERS is {workers}, the limit is {most}");
             print(&format!("workers={workers}"));
             std::future::pending().await
+        }
+        Arguments::Serve { workload, poll } => {
+            let source = match poll {
+                Some(url) => serve::Source::Http {
+                    url,
+                    api_key: api_key()?.trim().to_owned(),
+                },
+                None => serve::Source::Environment,
+            };
+            serve::run(workload, source).await
         }
     }
 }

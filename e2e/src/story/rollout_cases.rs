@@ -1,0 +1,178 @@
+//! The cases of `make rollouts`. Each has its own `ConfigNamespace` and workloads, so several run at the same time.
+
+mod assertions;
+mod blocked;
+mod case;
+mod checks;
+mod crashes;
+mod governance;
+mod http_readers;
+mod manifests;
+mod prometheus;
+mod readiness;
+mod retry;
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc;
+use std::time::{Duration, Instant};
+
+use self::case::Case;
+use self::prometheus::Prometheus;
+use super::{ROLLOUTS, Stage};
+use crate::harness::watcher::Watcher;
+
+type Run = fn(&Case<'_>) -> anyhow::Result<String>;
+
+/// The slowest come first; `checks-outage` waits for the other users of Prometheus.
+/// A name is also that of the case's objects, so none may be a prefix of another.
+const CASES: &[(&str, Run)] = &[
+    ("governance", governance::removal_needs_two_admins),
+    ("checks-failing", checks::failing_before_blocks),
+    ("checks-errors", checks::errors_are_undone),
+    ("checks-http", http_readers::errors_are_undone),
+    ("checks-good", checks::good_value_passes),
+    ("checks-no-data", checks::no_data_blocks),
+    ("quota", blocked::full_quota),
+    ("admission", blocked::admission_denial),
+    ("mount", blocked::missing_volume),
+    ("liveness", crashes::failed_liveness_probe),
+    ("slow-crash", crashes::slow_crash),
+    ("retry", retry::failure_without_undo),
+    ("unready-once", readiness::lost_once),
+    ("flapping", readiness::lost_repeatedly),
+    ("checks-outage", checks::unreachable_prometheus_blocks),
+    ("bake-crash", crashes::crash_during_bake),
+    ("no-node", blocked::unschedulable_pod),
+    ("slow-stop", blocked::terminating_pod),
+    ("reloader", crashes::reloader_edit),
+    ("http-crash", http_readers::crash_is_undone),
+    ("zero-replicas", blocked::zero_replicas),
+    ("no-trigger", http_readers::undo_without_trigger_warns),
+];
+/// The cases with this prefix need Prometheus.
+const CHECKS: &str = "checks-";
+/// Selects [`ROLLOUTS`]. Those steps kill the operator, so they run after the other cases.
+const OPERATOR_KILLS: &str = "operator-kills";
+/// With many more, two cores take longer to start a pod than the cases' deadlines allow.
+const AT_ONCE: usize = 8;
+/// Between the starts of the first cases.
+const STAGGER: Duration = Duration::from_secs(5);
+const WATCHED_KINDS: &[&str] = &[
+    "confignamespace",
+    "configset",
+    "publishrequest",
+    "configmap",
+    "deployment",
+    "statefulset",
+    "pod",
+];
+
+/// A selection of the cases of `make rollouts`.
+#[derive(Debug)]
+pub struct RolloutCases {
+    concurrent: Vec<(&'static str, Run)>,
+    operator_kills: bool,
+}
+
+impl RolloutCases {
+    /// Selects the cases whose name starts with one of the words in `filter`, or all of them if it has none.
+    ///
+    /// # Errors
+    /// When a word matches no case.
+    pub fn select(filter: &str) -> anyhow::Result<Self> {
+        let words: Vec<_> = filter.split_whitespace().collect();
+        let names: Vec<_> = CASES.iter().map(|(name, _)| *name).chain([OPERATOR_KILLS]).collect();
+        for word in &words {
+            let is_known = names.iter().any(|name| name.starts_with(word));
+            anyhow::ensure!(is_known, "no case starts with {word:?}; there are: {}", names.join(" "));
+        }
+        let is_selected = |name: &str| words.is_empty() || words.iter().any(|word| name.starts_with(word));
+        Ok(Self {
+            concurrent: CASES.iter().copied().filter(|(name, _)| is_selected(name)).collect(),
+            operator_kills: is_selected(OPERATOR_KILLS),
+        })
+    }
+
+    /// Runs them on a cluster that serves.
+    ///
+    /// # Errors
+    /// When any case has failed; the others still run to their end.
+    pub fn run(&self, stage: &mut Stage<'_>) -> anyhow::Result<()> {
+        let concurrent = self.run_concurrently(stage);
+        let kills = if self.operator_kills {
+            stage.play(ROLLOUTS)
+        } else {
+            Ok(())
+        };
+        concurrent.and(kills)
+    }
+
+    fn run_concurrently(&self, stage: &Stage<'_>) -> anyhow::Result<()> {
+        if self.concurrent.is_empty() {
+            return Ok(());
+        }
+        let console = stage.console;
+        console.title(&format!("{} rollout cases, {AT_ONCE} at a time", self.concurrent.len()));
+        let started = Instant::now();
+        case::apply(stage, None, &[manifests::operator_binding()])?;
+        let prometheus = Prometheus::new(stage);
+        if self.concurrent.iter().any(|(name, _)| name.starts_with(CHECKS)) {
+            prometheus.install()?;
+        }
+        let watcher = Watcher::start(&stage.kubectl, WATCHED_KINDS)?;
+        let next = AtomicUsize::new(0);
+        let (sender, outcomes) = mpsc::channel();
+        std::thread::scope(|scope| {
+            for _ in 0..AT_ONCE.min(self.concurrent.len()) {
+                scope.spawn(|| {
+                    while let Some(&(name, run)) = self.concurrent.get(next.fetch_add(1, Ordering::Relaxed)) {
+                        // The receiver outlives this thread.
+                        let _ = sender.send((name, Case::new(name, stage, &watcher, &prometheus).run(run)));
+                    }
+                });
+                std::thread::sleep(STAGGER);
+            }
+        });
+
+        console.title("Results");
+        let mut failed = Vec::new();
+        for (name, outcome) in outcomes.try_iter() {
+            match outcome {
+                Ok((result, took)) => console.done(&format!("{name}: {result}"), took),
+                Err(error) => {
+                    console.failed(&format!("{name}: {error:#}"));
+                    failed.push(name);
+                }
+            }
+        }
+        anyhow::ensure!(failed.is_empty(), "these cases failed: {}", failed.join(" "));
+        console.done(&format!("{} cases", self.concurrent.len()), started.elapsed());
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_name_selects_one_case() -> anyhow::Result<()> {
+        for (name, _) in CASES {
+            let selected = RolloutCases::select(name)?;
+            assert_eq!(
+                (selected.concurrent.len(), selected.operator_kills),
+                (1, false),
+                "{name}"
+            );
+        }
+        Ok(())
+    }
+
+    #[test]
+    fn an_empty_filter_selects_all_and_a_typo_is_refused() -> anyhow::Result<()> {
+        let all = RolloutCases::select("")?;
+        assert_eq!((all.concurrent.len(), all.operator_kills), (CASES.len(), true));
+        assert!(RolloutCases::select("quota qouta").is_err());
+        Ok(())
+    }
+}

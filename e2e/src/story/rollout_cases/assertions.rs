@@ -1,0 +1,217 @@
+//! The outcomes that cases wait for and assert.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use serde_json::Value;
+
+use super::case::{Case, Change, GOOD, has};
+use super::manifests::KEY;
+use crate::harness::console::Look;
+use crate::harness::kubectl::{condition, text_at};
+
+/// The reasons of `Delivered` that end the wait for another one.
+const OUTCOMES: [&str; 5] = ["Delivered", "Untested", "Undone", "Replaced", "CrashLooping"];
+
+/// The fields that any write to a stage's Deployment or `ConfigMap` would change.
+#[derive(Debug, PartialEq)]
+pub(super) struct StageVersion {
+    generation: Value,
+    config_map: Value,
+}
+
+impl Case<'_> {
+    /// Waits until the request's `Delivered` condition has `reason`, and returns its message. Fails at any other outcome.
+    pub(super) fn await_reason(&self, change: &Change, reason: &str) -> anyhow::Result<String> {
+        self.await_message(change, reason, &[])
+    }
+
+    /// The same, until the message also contains all of `expected`. A slow pod start can block a rollout before the expected cause does.
+    fn await_message(&self, change: &Change, reason: &str, expected: &[&str]) -> anyhow::Result<String> {
+        let message = self.wait(&format!("{reason} {expected:?}"), || {
+            let request = self.watcher.get("publishrequest", &change.request);
+            let (found, message) = reason_of(&request, "Delivered");
+            if found == reason && expected.iter().all(|part| message.contains(part)) {
+                return Ok(Look::Found(message.to_owned()));
+            }
+            anyhow::ensure!(
+                !OUTCOMES.contains(&found),
+                "expected {reason}, but got {found}: {message}"
+            );
+            Ok(Look::NotYet(format!("{found}: {message}")))
+        })?;
+        self.log(&format!("{reason} after {}: {message}", change.age()));
+        Ok(message)
+    }
+
+    /// Waits until the change is undone, and returns the cause, which must contain all of `expected`.
+    pub(super) fn await_undone(&self, change: &Change, expected: &[&str]) -> anyhow::Result<String> {
+        let cause = self.await_reason(change, "Undone")?;
+        ensure_contains("the cause", &cause, expected)?;
+        let mut versions = self.watcher.history("publishrequest", &change.request);
+        let sets = self.watcher.history("configset", self.name);
+        versions.extend(
+            sets.into_iter()
+                .filter(|set| set["status"]["request"] == change.request),
+        );
+        match versions.iter().find(|object| has(object, "Delivered")) {
+            Some(object) => anyhow::bail!("the {} was once Delivered: {}", object["kind"], object["status"]),
+            None => Ok(cause),
+        }
+    }
+
+    /// Publishes a bad value with `autoUndo`, calls `meanwhile`, and expects the canary to catch it for the `expected` cause.
+    pub(super) fn expect_undo_in_canary(
+        &self,
+        mode: &str,
+        expected: &[&str],
+        meanwhile: impl FnOnce(&Change) -> anyhow::Result<()>,
+    ) -> anyhow::Result<String> {
+        let main = self.main_version();
+        let change = self.publish(mode, true)?;
+        meanwhile(&change)?;
+        let pod = format!("pod {}-", self.canary);
+        self.await_undone(&change, &[&["stage canary", &pod], expected].concat())?;
+        let took = change.age();
+        self.await_pods(&self.canary, GOOD)?;
+        self.ensure_main_untouched(&main)?;
+        Ok(format!(
+            "undone in the canary {took} after the approval; main untouched"
+        ))
+    }
+
+    /// Waits until all three kinds show that the rollout needs a person, for `reason` and with all of `expected` in the message.
+    pub(super) fn await_stalled(&self, change: &Change, reason: &str, expected: &[&str]) -> anyhow::Result<()> {
+        self.await_message(change, reason, expected)?;
+        for (kind, name) in self.objects(change) {
+            self.wait_until("Ready=False and Stalled=True", kind, name, |object| {
+                let agree = ["Delivered", "Ready", "Stalled"]
+                    .iter()
+                    .all(|kind| reason_of(object, kind).0 == reason);
+                agree && has(object, "Stalled") && !has(object, "Ready")
+            })?;
+            ensure_contains(
+                "kubectl get",
+                &self.kubectl(&["get", kind, name])?,
+                &["DELIVERY", reason],
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Fails unless the request keeps `reason` for `time`.
+    pub(super) fn ensure_stays(&self, change: &Change, reason: &str, time: Duration) -> anyhow::Result<()> {
+        let before = self.watcher.history("publishrequest", &change.request).len();
+        std::thread::sleep(time);
+        self.watcher.ensure_running()?;
+        for request in &self.watcher.history("publishrequest", &change.request)[before - 1..] {
+            let (found, message) = reason_of(request, "Delivered");
+            anyhow::ensure!(found == reason, "{reason} turned into {found}: {message}");
+        }
+        Ok(())
+    }
+
+    /// Waits until both stages run `mode`, and all three kinds are healthy.
+    pub(super) fn await_delivered(&self, change: &Change, mode: &str) -> anyhow::Result<()> {
+        self.await_reason(change, "Delivered")?;
+        for (kind, name) in self.objects(change) {
+            self.wait_until("Ready and Delivered", kind, name, |object| {
+                has(object, "Ready") && has(object, "Delivered") && !has(object, "Stalled")
+            })?;
+        }
+        self.await_pods(&self.canary, mode)?;
+        self.await_pods(self.name, mode)
+    }
+
+    /// Fails if the request ever had `reason`.
+    pub(super) fn ensure_never(&self, change: &Change, reason: &str) -> anyhow::Result<()> {
+        for request in self.watcher.history("publishrequest", &change.request) {
+            let (found, message) = reason_of(&request, "Delivered");
+            anyhow::ensure!(found != reason, "the request was once {reason}: {message}");
+        }
+        Ok(())
+    }
+
+    pub(super) fn await_config_map(&self, name: &str, mode: &str) -> anyhow::Result<()> {
+        self.wait_until(&format!("{KEY}={mode}"), "configmap", name, |map| {
+            map["data"][KEY] == mode
+        })
+        .map(drop)
+    }
+
+    /// Waits until a workload has exactly its replicas, all ready, and each says that it runs `mode`.
+    pub(super) fn await_pods(&self, workload: &str, mode: &str) -> anyhow::Result<()> {
+        self.wait(&format!("the pods of {workload} to run {mode:?}"), || {
+            let owners = ["deployment", "statefulset"].map(|kind| self.watcher.get(kind, workload));
+            let replicas = owners.iter().find_map(|owner| owner["spec"]["replicas"].as_u64());
+            let pods = self.pods(workload);
+            let ready = pods.iter().filter(|pod| is_serving(pod)).count();
+            if ready < pods.len() || replicas != Some(ready as u64) {
+                return Ok(Look::NotYet(format!("{ready} of {} pods are ready", pods.len())));
+            }
+            for pod in &pods {
+                let found = self.call(pod, "/mode").unwrap_or_else(|error| error.to_string());
+                if found != mode {
+                    // Each call starts a process.
+                    std::thread::sleep(Duration::from_secs(2));
+                    return Ok(Look::NotYet(found));
+                }
+            }
+            Ok(Look::Found(()))
+        })
+    }
+
+    pub(super) fn main_version(&self) -> StageVersion {
+        StageVersion {
+            generation: self.watcher.get("deployment", self.name)["metadata"]["generation"].clone(),
+            config_map: self.watcher.get("configmap", self.name)["metadata"]["resourceVersion"].clone(),
+        }
+    }
+
+    pub(super) fn ensure_main_untouched(&self, before: &StageVersion) -> anyhow::Result<()> {
+        let now = self.main_version();
+        anyhow::ensure!(now == *before, "the main stage went from {before:?} to {now:?}");
+        Ok(())
+    }
+
+    /// Fails unless the comment of an event in the audit log contains `cause`.
+    pub(super) fn ensure_audited(&self, cause: &[&str]) -> anyhow::Result<()> {
+        let printed = self.kubectl(&["confman", "audit", self.name, "-o", "json"])?;
+        let log: Value = serde_json::from_str(&printed).context("parse the audit log")?;
+        let events = log["items"].as_array().into_iter().flatten();
+        let comments: Vec<_> = events.map(|event| text_at(event, "/comment")).collect();
+        let is_audited = comments
+            .iter()
+            .any(|comment| cause.iter().all(|part| comment.contains(part)));
+        anyhow::ensure!(is_audited, "no comment in the audit log has {cause:?}: {comments:?}");
+        Ok(())
+    }
+
+    fn objects<'b>(&self, change: &'b Change) -> [(&'static str, &'b str); 3] {
+        [
+            ("publishrequest", &change.request),
+            ("configset", self.name),
+            ("confignamespace", self.name),
+        ]
+    }
+}
+
+/// Reason and message of a condition; empty if it is missing.
+pub(super) fn reason_of<'a>(object: &'a Value, kind: &str) -> (&'a str, &'a str) {
+    condition(object, kind).map_or(("", ""), |found| {
+        (text_at(found, "/reason"), text_at(found, "/message"))
+    })
+}
+
+/// Whether a pod is ready and not terminating.
+pub(super) fn is_serving(pod: &Value) -> bool {
+    let is_ready = condition(pod, "Ready").is_some_and(|ready| ready["status"] == "True");
+    is_ready && pod["metadata"]["deletionTimestamp"].is_null()
+}
+
+pub(super) fn ensure_contains(what: &str, text: &str, expected: &[&str]) -> anyhow::Result<()> {
+    for part in expected {
+        anyhow::ensure!(text.contains(part), "{what} lacks {part:?}: {text}");
+    }
+    Ok(())
+}

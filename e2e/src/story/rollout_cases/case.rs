@@ -1,0 +1,337 @@
+//! What a case does: deploy its application, publish values, and wait.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::Run;
+use super::manifests::{self, Application, CASE_LABEL, WORKLOAD_LABEL};
+use super::prometheus::Prometheus;
+use crate::harness::console::{Look, seconds};
+use crate::harness::kubectl::{condition, is_true, text_at};
+use crate::harness::watcher::Watcher;
+use crate::story::govern::OTHER_ADMIN;
+use crate::story::{NAMESPACE, PATIENCE, SYSTEM, Stage, last_lines, publish};
+
+/// The editor and the publisher of `/teams`.
+pub(super) const EDITOR: &str = "cleo";
+pub(super) const PUBLISHER: &str = "dan";
+/// The mode with which an application is deployed, and a second healthy one.
+pub(super) const GOOD: &str = "healthy";
+pub(super) const ALSO_GOOD: &str = "healthy too";
+const POLL: Duration = Duration::from_millis(200);
+
+/// One running case.
+pub(super) struct Case<'a> {
+    /// Also the name of its `ConfigNamespace`, `ConfigSet`, main workload and main `ConfigMap`.
+    pub(super) name: &'static str,
+    /// Name of its canary workload and `ConfigMap`.
+    pub(super) canary: String,
+    pub(super) stage: &'a Stage<'a>,
+    pub(super) watcher: &'a Watcher,
+    pub(super) prometheus: &'a Prometheus<'a>,
+    started: Instant,
+}
+
+/// An approved `PublishRequest`.
+pub(super) struct Change {
+    pub(super) request: String,
+    pub(super) approved: Timestamp,
+}
+
+impl Change {
+    /// The time since the approval, for a report.
+    pub(super) fn age(&self) -> String {
+        seconds(Timestamp::now().duration_since(self.approved).unsigned_abs())
+    }
+}
+
+impl<'a> Case<'a> {
+    pub(super) fn new(
+        name: &'static str,
+        stage: &'a Stage<'a>,
+        watcher: &'a Watcher,
+        prometheus: &'a Prometheus<'a>,
+    ) -> Self {
+        Self {
+            name,
+            canary: manifests::canary_name(name),
+            stage,
+            watcher,
+            prometheus,
+            started: Instant::now(),
+        }
+    }
+
+    /// Runs the case and removes its workloads. Returns its result and duration.
+    pub(super) fn run(&self, run: Run) -> anyhow::Result<(String, Duration)> {
+        let result = run(self);
+        let took = self.started.elapsed();
+        match &result {
+            Ok(result) => self.log(&format!("ok: {result}")),
+            Err(error) => self.log(&format!("FAILED: {error:#}\n{}", self.diagnostics())),
+        }
+        let selector = format!("{CASE_LABEL}={}", self.name);
+        let removed = self.kubectl(&["delete", "deployments,statefulsets", "-l", &selector, "--wait=false"]);
+        result.and_then(|result| removed.map(|_| (result, took)))
+    }
+
+    pub(super) fn log(&self, text: &str) {
+        let prefix = format!("[{} {} s]", self.name, self.started.elapsed().as_secs());
+        for line in text.lines() {
+            self.stage.console.note(&format!("{prefix} {line}"));
+        }
+    }
+
+    /// Runs `kubectl` as the admin.
+    pub(super) fn kubectl(&self, arguments: &[&str]) -> anyhow::Result<String> {
+        self.stage.kubectl.quiet(arguments)
+    }
+
+    pub(super) fn kubectl_as(&self, person: &str, arguments: &[&str]) -> anyhow::Result<String> {
+        self.kubectl(&[arguments, &["--context", person]].concat())
+    }
+
+    /// Applies objects as the admin.
+    pub(super) fn apply(&self, objects: &[Value]) -> anyhow::Result<()> {
+        apply(self.stage, None, objects)
+    }
+
+    /// Polls `look` until it finds something. It should read the watcher, or be cheap in another way.
+    pub(super) fn wait<T>(&self, what: &str, mut look: impl FnMut() -> anyhow::Result<Look<T>>) -> anyhow::Result<T> {
+        let started = Instant::now();
+        loop {
+            self.watcher.ensure_running()?;
+            match look()? {
+                Look::Found(found) => return Ok(found),
+                Look::NotYet(seen) => anyhow::ensure!(
+                    started.elapsed() < PATIENCE,
+                    "waited {} for {what}; last seen: {seen}",
+                    seconds(PATIENCE)
+                ),
+            }
+            std::thread::sleep(POLL);
+        }
+    }
+
+    /// Waits until `holds` is true of an object, and returns that object.
+    pub(super) fn wait_until(
+        &self,
+        what: &str,
+        kind: &'static str,
+        name: &str,
+        holds: impl Fn(&Value) -> bool,
+    ) -> anyhow::Result<Arc<Value>> {
+        self.wait(&format!("{what} ({kind} {name})"), || {
+            let object = self.watcher.get(kind, name);
+            Ok(if holds(&object) {
+                Look::Found(object)
+            } else {
+                Look::NotYet(conditions(&object))
+            })
+        })
+    }
+
+    /// Deploys the application with the mode [`GOOD`].
+    pub(super) fn deploy(&self, application: &Application) -> anyhow::Result<()> {
+        self.deploy_with(application, GOOD)
+    }
+
+    /// Publishes `mode` before the namespace has a rollout, so that there is no first rollout to wait for.
+    pub(super) fn deploy_with(&self, application: &Application, mode: &str) -> anyhow::Result<()> {
+        let mut plain = json!({});
+        if let Some(projections) = application.spec.get("projections") {
+            plain["projections"] = json!([{"configMapName": projections[0]["configMapName"], "format": "keys"}]);
+        }
+        self.declare(&plain)?;
+        self.publish(mode, false)?;
+        self.wait_until("the first value", "configset", self.name, |set| has(set, "Ready"))?;
+        self.declare(&application.spec)?;
+        if application.spec.get("projections").is_some() {
+            self.await_config_map(&self.canary, mode)?;
+            self.await_config_map(self.name, mode)?;
+        }
+        self.apply(&application.workloads)?;
+        for workload in &application.workloads {
+            self.await_pods(text_at(workload, "/metadata/name"), mode)?;
+        }
+        self.wait_until("an idle namespace", "confignamespace", self.name, |object| {
+            has(object, "Ready") && (condition(object, "Delivered").is_none() || has(object, "Delivered"))
+        })?;
+        self.log("deployed");
+        Ok(())
+    }
+
+    /// Applies the `ConfigNamespace` with the fields in `spec`, and waits until they are in force.
+    pub(super) fn declare(&self, spec: &Value) -> anyhow::Result<()> {
+        self.apply(&[manifests::config_namespace(self.name, spec)])?;
+        let generation = self.generation("confignamespace")?;
+        let object = self.wait_until("a decision", "confignamespace", self.name, |object| {
+            let is_decided = has(object, "Ready") || has(object, "GovernancePending");
+            object["status"]["observedGeneration"] == generation && is_decided
+        })?;
+        if has(&object, "GovernancePending") {
+            // A first projection makes the operator a viewer. Adding a rollout, a watch or a check needs no approval.
+            let loosens = text_at(&object, "/status/governance/loosens");
+            anyhow::ensure!(
+                loosens.ends_with("confman-courier becomes viewer"),
+                "unexpected loosening: {loosens}"
+            );
+            self.approve_governance(&object)?;
+        }
+        Ok(())
+    }
+
+    /// The second admin approves the pending change of the `ConfigNamespace`; waits until it is in force.
+    pub(super) fn approve_governance(&self, object: &Value) -> anyhow::Result<()> {
+        let review = publish::review(OTHER_ADMIN, text_at(object, "/status/governance/digest"), "Agreed");
+        let patch = [
+            "patch",
+            "confignamespace",
+            self.name,
+            "--subresource=status",
+            "--type=json",
+            "-p",
+            &review,
+        ];
+        self.kubectl_as(OTHER_ADMIN, &patch)?;
+        let is_applied = |object: &Value| has(object, "Ready") && !has(object, "GovernancePending");
+        self.wait_until("the approved spec", "confignamespace", self.name, is_applied)
+            .map(drop)
+    }
+
+    /// The generation of the case's object of this kind. It asks the API server, because the watcher may lag behind a write.
+    pub(super) fn generation(&self, kind: &str) -> anyhow::Result<Value> {
+        let object = self.stage.kubectl.get(NAMESPACE, kind, self.name)?;
+        Ok(object.with_context(|| format!("the {kind} is gone"))?["metadata"]["generation"].take())
+    }
+
+    /// The editor sets `mode` in the `ConfigSet`. Returns its request once that awaits a review.
+    pub(super) fn submit(&self, mode: &str, auto_undo: bool) -> anyhow::Result<Arc<Value>> {
+        apply(
+            self.stage,
+            Some(EDITOR),
+            &[manifests::config_set(self.name, mode, auto_undo)],
+        )?;
+        let generation = self.generation("configset")?;
+        let set = self.wait_until("a pending request", "configset", self.name, |set| {
+            set["status"]["observedGeneration"] == generation && set["status"]["requestState"] == "PendingReview"
+        })?;
+        self.wait_until(
+            "a digest",
+            "publishrequest",
+            text_at(&set, "/status/request"),
+            |request| request["status"]["digest"].is_string(),
+        )
+    }
+
+    /// Submits `mode`, and has the publisher approve it.
+    pub(super) fn publish(&self, mode: &str, auto_undo: bool) -> anyhow::Result<Change> {
+        let request = self.submit(mode, auto_undo)?;
+        let warnings = &request["status"]["warnings"];
+        anyhow::ensure!(
+            warnings.as_array().is_none_or(Vec::is_empty),
+            "unexpected warnings: {warnings}"
+        );
+        let name = text_at(&request, "/metadata/name");
+        let review = publish::review(PUBLISHER, text_at(&request, "/status/digest"), "Looks fine");
+        let approved = Timestamp::now();
+        self.kubectl_as(PUBLISHER, &publish::approval(name, &review))?;
+        self.log(&format!("approved {mode:?}"));
+        Ok(Change {
+            request: name.to_owned(),
+            approved,
+        })
+    }
+
+    /// The pods of a workload, including those that terminate.
+    pub(super) fn pods(&self, workload: &str) -> Vec<Arc<Value>> {
+        self.watcher.list("pod", WORKLOAD_LABEL, workload)
+    }
+
+    /// Sends a GET request to the application in a pod.
+    pub(super) fn call(&self, pod: &Value, path: &str) -> anyhow::Result<String> {
+        let name = text_at(pod, "/metadata/name");
+        self.kubectl(&[
+            "get",
+            "--raw",
+            &format!("/api/v1/namespaces/{NAMESPACE}/pods/{name}:8080/proxy{path}"),
+        ])
+    }
+
+    /// The objects of the case, the history of its conditions, and what the operator logged about it.
+    fn diagnostics(&self) -> String {
+        let namespace = self.watcher.get("confignamespace", self.name);
+        let set = self.watcher.get("configset", self.name);
+        let request = text_at(&set, "/status/request");
+        let mut parts = vec![format!("confignamespace status: {}", namespace["status"])];
+        for (kind, name) in [
+            ("confignamespace", self.name),
+            ("configset", self.name),
+            ("publishrequest", request),
+        ] {
+            let mut history: Vec<_> = self
+                .watcher
+                .history(kind, name)
+                .iter()
+                .map(|object| conditions(object))
+                .collect();
+            history.dedup();
+            parts.push(format!(
+                "conditions of {kind} {name}:\n{}",
+                last_lines(&history.join("\n"), 12)
+            ));
+        }
+        for command in [
+            "get pods".to_owned(),
+            "get events --sort-by=.lastTimestamp".to_owned(),
+            format!("-n {SYSTEM} logs -l app.kubernetes.io/name=confman-operator --tail=-1"),
+        ] {
+            let output = self.kubectl(&command.split(' ').collect::<Vec<_>>());
+            let output = output.unwrap_or_else(|error| format!("{}: {error:#}", self.name));
+            let lines: Vec<_> = output.lines().filter(|line| line.contains(self.name)).collect();
+            parts.push(format!("kubectl {command}:\n{}", last_lines(&lines.join("\n"), 12)));
+        }
+        parts.join("\n")
+    }
+}
+
+/// Whether a condition is true for the object's newest generation.
+pub(super) fn has(object: &Value, kind: &str) -> bool {
+    matches!(is_true(object, kind), Look::Found(()))
+}
+
+/// The conditions that concern a rollout, on one line.
+fn conditions(object: &Value) -> String {
+    let shown = ["Ready", "Stalled", "GovernancePending", "Delivered"]
+        .into_iter()
+        .filter_map(|kind| {
+            let found = condition(object, kind)?;
+            let [status, reason, message] = ["/status", "/reason", "/message"].map(|field| text_at(found, field));
+            Some(format!("{kind}={status} {reason} ({message})"))
+        });
+    shown.collect::<Vec<_>>().join("; ")
+}
+
+/// Writes objects to a temporary manifest, with the names of this run's images.
+pub(super) fn manifest_file(stage: &Stage<'_>, objects: &[Value]) -> anyhow::Result<tempfile::NamedTempFile> {
+    let mut text = objects.iter().map(Value::to_string).collect::<Vec<_>>().join("\n");
+    for (old, new) in &stage.replacements {
+        text = text.replace(old, new);
+    }
+    let file = tempfile::NamedTempFile::new_in(&stage.folder).context("create a manifest")?;
+    std::fs::write(&file, text).context("write a manifest")?;
+    Ok(file)
+}
+
+/// Applies objects as `person`, or as the admin.
+pub(super) fn apply(stage: &Stage<'_>, person: Option<&str>, objects: &[Value]) -> anyhow::Result<()> {
+    let file = manifest_file(stage, objects)?;
+    let path = file.path().display().to_string();
+    let mut arguments = vec!["apply", "-f", &path];
+    arguments.extend(person.into_iter().flat_map(|person| ["--context", person]));
+    stage.kubectl.quiet(&arguments).map(drop)
+}

@@ -1,0 +1,172 @@
+//! The objects that the cases apply. A case adjusts the JSON where it differs from these defaults.
+
+use serde_json::{Value, json};
+
+use crate::story::{CLUSTER, READER_KEY, SYSTEM};
+
+/// The one key of each config namespace. The `serve` command of `reader` documents its values.
+pub(super) const KEY: &str = "MODE";
+/// Label of pods and workloads with the name of their case.
+pub(super) const CASE_LABEL: &str = "case";
+/// Label of pods with the name of their workload.
+pub(super) const WORKLOAD_LABEL: &str = "workload";
+/// Pointer to the pod spec of a workload.
+pub(super) const POD_SPEC: &str = "/spec/template/spec";
+/// Pointer to its only container.
+pub(super) const CONTAINER: &str = "/spec/template/spec/containers/0";
+
+/// The manifests of one case: its `ConfigNamespace` spec and its workloads.
+pub(super) struct Application {
+    pub(super) spec: Value,
+    pub(super) workloads: Vec<Value>,
+}
+
+impl Application {
+    /// A canary and a main Deployment of one pod each, with short soaks and a short bake.
+    pub(super) fn staged(name: &str) -> Self {
+        let canary = canary_name(name);
+        let stage =
+            |stage: &str, workload: &str| json!({"name": stage, "soak": "10s", "workloads": [reference(workload)]});
+        let rollout = json!({"bake": "10s", "stages": [stage("canary", &canary), stage("main", name)]});
+        let workloads = [&canary, name].map(|workload| {
+            let mut deployment = deployment(name, workload);
+            deployment["metadata"]["annotations"] = json!({"confman.io/rollout": name});
+            set(
+                &mut deployment,
+                CONTAINER,
+                json!({"envFrom": [{"configMapRef": {"name": workload}}]}),
+            );
+            deployment
+        });
+        Self {
+            spec: json!({"projections": [{"configMapName": name, "format": "keys", "rollout": rollout}]}),
+            workloads: workloads.into(),
+        }
+    }
+
+    /// A Deployment of two pods that poll Confman over HTTP, named in `spec.watch`.
+    pub(super) fn watched(name: &str) -> Self {
+        let mut deployment = deployment(name, name);
+        deployment["spec"]["replicas"] = json!(2);
+        let url = format!("http://{CLUSTER}:8080/api/v1/config/teams/{name}/{KEY}");
+        let api_key = json!({"secretKeyRef": {"name": READER_KEY, "key": "api-key"}});
+        let polling =
+            json!({"args": ["serve", name, "--poll", url], "env": [{"name": "CONFMAN_API_KEY", "valueFrom": api_key}]});
+        set(&mut deployment, CONTAINER, polling);
+        Self {
+            spec: json!({"watch": {"bake": "3m", "workloads": [reference(name)]}}),
+            workloads: vec![deployment],
+        }
+    }
+
+    /// Sets fields of the rollout.
+    pub(super) fn rollout(mut self, fields: Value) -> Self {
+        set(&mut self.spec, "/projections/0/rollout", fields);
+        self
+    }
+
+    /// Sets fields of the canary stage.
+    pub(super) fn canary_stage(mut self, fields: Value) -> Self {
+        set(&mut self.spec, "/projections/0/rollout/stages/0", fields);
+        self
+    }
+
+    /// Sets fields of the canary workload, in the object at `pointer`.
+    pub(super) fn canary(mut self, pointer: &str, fields: Value) -> Self {
+        set(&mut self.workloads[0], pointer, fields);
+        self
+    }
+}
+
+/// Name of the canary's workload and `ConfigMap`. Those of the main stage have the name of the case.
+pub(super) fn canary_name(name: &str) -> String {
+    format!("{name}-canary")
+}
+
+/// Sets the `fields` of the object at `pointer`, and removes those that are `null`.
+fn set(document: &mut Value, pointer: &str, fields: Value) {
+    match (document.pointer_mut(pointer), fields) {
+        (Some(Value::Object(object)), Value::Object(fields)) => {
+            object.extend(fields);
+            object.retain(|_, value| !value.is_null());
+        }
+        _ => unreachable!("{pointer} and its new fields are objects"),
+    }
+}
+
+fn reference(workload: &str) -> Value {
+    json!({"kind": "Deployment", "name": workload})
+}
+
+fn deployment(case: &str, name: &str) -> Value {
+    json!({
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": name, "labels": {CASE_LABEL: case}},
+        "spec": {
+            "replicas": 1,
+            "selector": {"matchLabels": {WORKLOAD_LABEL: name}},
+            "template": {
+                "metadata": {"labels": {"app": "rollout-case", CASE_LABEL: case, WORKLOAD_LABEL: name}},
+                "spec": {
+                    "automountServiceAccountToken": false,
+                    "terminationGracePeriodSeconds": 1,
+                    "securityContext": {"runAsNonRoot": true, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
+                    "volumes": [{"name": "scratch", "emptyDir": {}}],
+                    "containers": [{
+                        "name": "app",
+                        "image": "localhost/confman-reader:dev",
+                        "imagePullPolicy": "IfNotPresent",
+                        "args": ["serve", name],
+                        "ports": [{"containerPort": 8080}],
+                        "volumeMounts": [{"name": "scratch", "mountPath": "/scratch"}],
+                        "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}},
+                    }],
+                },
+            },
+        },
+    })
+}
+
+/// A `ConfigNamespace` with the fields in `spec`. It inherits its roles from `/teams`.
+pub(super) fn config_namespace(name: &str, spec: &Value) -> Value {
+    let mut object = json!({
+        "apiVersion": "confman.io/v1alpha1",
+        "kind": "ConfigNamespace",
+        "metadata": {"name": name},
+        "spec": {"clusterRef": {"name": CLUSTER}, "path": format!("/teams/{name}")},
+    });
+    set(&mut object, "/spec", spec.clone());
+    object
+}
+
+pub(super) fn config_set(name: &str, mode: &str, auto_undo: bool) -> Value {
+    json!({
+        "apiVersion": "confman.io/v1alpha1",
+        "kind": "ConfigSet",
+        "metadata": {"name": name},
+        "spec": {
+            "namespaceRef": {"name": name},
+            "reason": "Change the mode",
+            "undoWindow": "1h",
+            "autoUndo": auto_undo,
+            "values": {KEY: mode},
+        },
+    })
+}
+
+pub(super) fn role_binding(name: &str, cluster_role: &str, subject: &Value) -> Value {
+    json!({
+        "apiVersion": "rbac.authorization.k8s.io/v1",
+        "kind": "RoleBinding",
+        "metadata": {"name": name},
+        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": cluster_role},
+        "subjects": [subject],
+    })
+}
+
+/// Lets the operator read and restart the workloads.
+pub(super) fn operator_binding() -> Value {
+    let operator = json!({"kind": "ServiceAccount", "name": "confman-operator", "namespace": SYSTEM});
+    role_binding("confman-rollout", "confman-rollout", &operator)
+}

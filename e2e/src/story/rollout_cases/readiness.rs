@@ -1,0 +1,57 @@
+//! A canary that loses readiness during its soak.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use jiff::Timestamp;
+use serde_json::json;
+
+use super::assertions::is_serving;
+use super::case::{ALSO_GOOD, Case};
+use super::manifests::{Application, CONTAINER};
+use crate::harness::console::seconds;
+use crate::harness::kubectl::{condition, text_at};
+
+const SOAK: Duration = Duration::from_secs(40);
+
+fn application(case: &Case<'_>) -> Application {
+    // The long timeout keeps a busy machine from failing the probe.
+    let probe = json!({"httpGet": {"path": "/ready", "port": 8080}, "periodSeconds": 1, "failureThreshold": 1, "timeoutSeconds": 10});
+    Application::staged(case.name)
+        .canary_stage(json!({"soak": format!("{}s", SOAK.as_secs())}))
+        .canary(CONTAINER, json!({"readinessProbe": probe}))
+}
+
+pub(super) fn lost_once(case: &Case<'_>) -> anyhow::Result<String> {
+    case.deploy(&application(case))?;
+    let change = case.publish(ALSO_GOOD, true)?;
+    case.await_reason(&change, "Soaking")?;
+    case.await_pods(&case.canary, ALSO_GOOD)?;
+    std::thread::sleep(SOAK / 4);
+    let pod = case.pods(&case.canary).pop().context("the canary has no pod")?;
+    let name = text_at(&pod, "/metadata/name");
+    case.call(&pod, "/unready")?;
+    case.wait_until("lost readiness", "pod", name, |pod| !is_serving(pod))?;
+    let pod = case.wait_until("readiness", "pod", name, is_serving)?;
+    let ready = condition(&pod, "Ready").context("the pod has no Ready condition")?;
+    let ready_again: Timestamp = text_at(ready, "/lastTransitionTime").parse()?;
+
+    case.await_config_map(case.name, ALSO_GOOD)?;
+    let soaked = Duration::try_from(Timestamp::now().duration_since(ready_again))?;
+    anyhow::ensure!(
+        soaked >= SOAK,
+        "main got the value after an unbroken soak of only {}",
+        seconds(soaked)
+    );
+    case.await_delivered(&change, ALSO_GOOD)?;
+    Ok(format!(
+        "delivered; with a soak of {}, main followed {} after the canary was ready again",
+        seconds(SOAK),
+        seconds(soaked)
+    ))
+}
+
+pub(super) fn lost_repeatedly(case: &Case<'_>) -> anyhow::Result<String> {
+    case.deploy(&application(case))?;
+    case.expect_undo_in_canary("flap", &["read"], |_| Ok(()))
+}
