@@ -71,9 +71,10 @@ lifecycle: prepare build ## Test an upgrade from each release, failover, volume 
 	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture; done
 
 .PHONY: rollouts
-rollouts: prepare build ## Roll good and bad values out to real pods while the operator is killed and more is published
+rollouts: prepare build ## Test rollouts, metric checks and automatic undo on real pods (CASES="quota checks" selects by prefix; as root)
 	@$(STEP) "Kubernetes programs" e2e/kube/cluster build
-	@$(STEP) "rollouts on real pods" cargo test --workspace --locked --test e2e -- rollouts:: --ignored --nocapture
+	@$(STEP) "rollouts on real pods" env CONFMAN_ROLLOUT_CASES="$(CASES)" \
+	cargo test --workspace --locked --test e2e -- rollouts:: --ignored --nocapture
 
 .PHONY: proofs
 proofs: prepare ## Check a million random workflows (WORKFLOWS=) and every ordering of six commands (release build)
