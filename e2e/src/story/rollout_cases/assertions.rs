@@ -80,16 +80,18 @@ impl Case<'_> {
         ))
     }
 
-    /// Waits until all three kinds show that the rollout needs a person, for `reason` and with all of `expected` in the message.
+    /// Waits until all three kinds show `reason`, with all of `expected` in the message. Only the request stays `Ready`.
     pub(super) fn await_stalled(&self, change: &Change, reason: &str, expected: &[&str]) -> anyhow::Result<()> {
         self.await_message(change, reason, expected)?;
-        for (kind, name) in self.objects(change) {
-            self.wait_until("Ready=False and Stalled=True", kind, name, |object| {
+        for kind in ["configset", "confignamespace"] {
+            self.wait_until("Ready=False and Stalled=True", kind, self.name, |object| {
                 let agree = ["Delivered", "Ready", "Stalled"]
                     .iter()
                     .all(|kind| reason_of(object, kind).0 == reason);
                 agree && has(object, "Stalled") && !has(object, "Ready")
             })?;
+        }
+        for (kind, name) in self.objects(change) {
             ensure_contains(
                 "kubectl get",
                 &self.kubectl(&["get", kind, name])?,

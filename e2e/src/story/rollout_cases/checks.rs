@@ -119,7 +119,10 @@ pub(super) fn no_data_blocks(case: &Case<'_>) -> anyhow::Result<String> {
 /// The application fails requests before and after the change. The fix that follows must not be blocked.
 pub(super) fn failing_before_blocks(case: &Case<'_>) -> anyhow::Result<String> {
     let _prometheus = case.prometheus.share();
-    case.deploy_with(&application(case, "10s"), "errors")?;
+    case.deploy_with(
+        &application(case, "10s").canary_stage(json!({"deadline": "30s"})),
+        "errors",
+    )?;
     await_ratio(case, &case.canary, ">")?;
     // The operator samples the minute before the change, so the breach must last for more than an instant.
     std::thread::sleep(Duration::from_secs(15));

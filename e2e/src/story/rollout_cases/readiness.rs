@@ -53,5 +53,5 @@ pub(super) fn lost_once(case: &Case<'_>) -> anyhow::Result<String> {
 
 pub(super) fn lost_repeatedly(case: &Case<'_>) -> anyhow::Result<String> {
     case.deploy(&application(case))?;
-    case.expect_undo_in_canary("flap", &["read"], |_| Ok(()))
+    case.expect_undo_in_canary("flap", &["lost readiness"], |_| Ok(()))
 }
