@@ -1231,6 +1231,10 @@ spec:
                                   description: Whether it breached in the minute before the change. Then it undoes nothing.
                                   nullable: true
                                   type: boolean
+                                interruptions:
+                                  description: How often it has broken the soak or bake, and then passed again.
+                                  format: int32
+                                  type: integer
                                 name:
                                   description: Name of the check.
                                   type: string
@@ -1253,10 +1257,6 @@ spec:
                                 threshold:
                                   description: Its threshold, such as `max 0.05`.
                                   type: string
-                                totalBreaches:
-                                  description: All breaches since the change.
-                                  format: int32
-                                  type: integer
                                 value:
                                   description: The value that was nearest to the threshold, or furthest beyond it.
                                   nullable: true
@@ -1297,6 +1297,10 @@ spec:
                             type: array
                           restart:
                             description: Value of the pod template annotation `confman.io/config-revision`, until the stage passes.
+                            nullable: true
+                            type: string
+                          restoredAt:
+                            description: When it returned to the last good content. Its next turn waits until its checks have recovered.
                             nullable: true
                             type: string
                           revision:
@@ -1542,6 +1546,10 @@ spec:
                           description: Whether it breached in the minute before the change. Then it undoes nothing.
                           nullable: true
                           type: boolean
+                        interruptions:
+                          description: How often it has broken the soak or bake, and then passed again.
+                          format: int32
+                          type: integer
                         name:
                           description: Name of the check.
                           type: string
@@ -1564,10 +1572,6 @@ spec:
                         threshold:
                           description: Its threshold, such as `max 0.05`.
                           type: string
-                        totalBreaches:
-                          description: All breaches since the change.
-                          format: int32
-                          type: integer
                         value:
                           description: The value that was nearest to the threshold, or furthest beyond it.
                           nullable: true
@@ -1586,6 +1590,12 @@ spec:
                     description: Log index of the newest change that finished its bake.
                     format: int64
                     type: integer
+                  failed:
+                    description: Log indexes of the newest changes that were blamed for a failure.
+                    items:
+                      format: int64
+                      type: integer
+                    type: array
                   failure:
                     description: Why the watch has failed.
                     nullable: true
@@ -1780,7 +1790,7 @@ spec:
             properties:
               autoUndo:
                 description: |-
-                  Undo an edit automatically if its rollout fails within the undo window. Changing it replaces an open request.
+                  Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.
                   Default: false.
                 type: boolean
               binaryValues:
@@ -4428,7 +4438,7 @@ spec:
             description: The requested change. Immutable.
             properties:
               autoUndo:
-                description: 'Undo the change automatically if its rollout fails within the undo window. Default: false.'
+                description: 'Undo the change automatically if its rollout or watch fails within the undo window. Default: false.'
                 type: boolean
               binary:
                 description: 'The value as bytes in base64: at most 131072 bytes decoded.'

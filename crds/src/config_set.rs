@@ -70,7 +70,7 @@ pub struct ConfigSetSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
     pub undo_window: Option<String>,
-    /// Undo an edit automatically if its rollout fails within the undo window. Changing it replaces an open request.
+    /// Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.
     /// Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,

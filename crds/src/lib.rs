@@ -52,8 +52,8 @@ pub use publish_request::{
 pub use requests::Requests;
 pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadKind, WorkloadRef};
 pub use rollout_status::{
-    CheckState, CheckStatus, Delivery, DeliveryState, GoodContent, ProjectionProblem, ReadyPods, RolloutStatus, StageStatus,
-    WatchProgress, WorkloadStatus,
+    CheckState, CheckStatus, Delivery, DeliveryState, GoodContent, ProjectionProblem, ReadyPods, RolloutStatus,
+    StageStatus, WatchProgress, WorkloadStatus,
 };
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
 pub use validation::validate;

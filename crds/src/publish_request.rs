@@ -116,7 +116,7 @@ pub struct PublishRequestSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
     pub undo_window: Option<String>,
-    /// Undo the change automatically if its rollout fails within the undo window. Default: false.
+    /// Undo the change automatically if its rollout or watch fails within the undo window. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
     /// Publish no earlier than this time, in RFC 3339, such as `2027-03-01T06:00:00Z`. Default: once approved.

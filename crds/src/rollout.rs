@@ -70,7 +70,9 @@ pub struct Check {
 #[serde(rename_all = "camelCase")]
 pub struct Prometheus {
     /// Base URL of its HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
-    #[schemars(regex(pattern = r"^https?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]*)?$"))]
+    #[schemars(regex(
+        pattern = r"^https?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]*)?$"
+    ))]
     #[garde(length(chars, min = 1, max = 512))]
     pub url: String,
     /// Secret with a bearer token in `token`, a CA in `ca.crt`, or both. Default: no token, and the public CAs.

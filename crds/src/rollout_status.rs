@@ -112,6 +112,9 @@ pub struct StageStatus {
     /// When it got its content. Checks compare with the minute before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_at: Option<String>,
+    /// When it returned to the last good content. Its next turn waits until its checks have recovered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_at: Option<String>,
     /// Since when it has been healthy without a break. The soak counts from here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub soaking_since: Option<String>,
@@ -240,9 +243,9 @@ pub struct CheckStatus {
     /// Consecutive breaches.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub breaches: i32,
-    /// All breaches since the change.
+    /// How often it has broken the soak or bake, and then passed again.
     #[serde(default, skip_serializing_if = "is_zero")]
-    pub total_breaches: i32,
+    pub interruptions: i32,
     /// Whether it breached in the minute before the change. Then it undoes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_before: Option<bool>,
@@ -281,6 +284,9 @@ pub struct WatchProgress {
     /// Log indexes of the newest changes that were replaced during their bake.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replaced: Vec<i64>,
+    /// Log indexes of the newest changes that were blamed for a failure.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed: Vec<i64>,
     /// When the first of the suspected changes was published. Checks compare with the minute before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_at: Option<String>,

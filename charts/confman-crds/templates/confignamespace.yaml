@@ -1218,6 +1218,10 @@ spec:
                                   description: Whether it breached in the minute before the change. Then it undoes nothing.
                                   nullable: true
                                   type: boolean
+                                interruptions:
+                                  description: How often it has broken the soak or bake, and then passed again.
+                                  format: int32
+                                  type: integer
                                 name:
                                   description: Name of the check.
                                   type: string
@@ -1240,10 +1244,6 @@ spec:
                                 threshold:
                                   description: Its threshold, such as `max 0.05`.
                                   type: string
-                                totalBreaches:
-                                  description: All breaches since the change.
-                                  format: int32
-                                  type: integer
                                 value:
                                   description: The value that was nearest to the threshold, or furthest beyond it.
                                   nullable: true
@@ -1284,6 +1284,10 @@ spec:
                             type: array
                           restart:
                             description: Value of the pod template annotation `confman.io/config-revision`, until the stage passes.
+                            nullable: true
+                            type: string
+                          restoredAt:
+                            description: When it returned to the last good content. Its next turn waits until its checks have recovered.
                             nullable: true
                             type: string
                           revision:
@@ -1529,6 +1533,10 @@ spec:
                           description: Whether it breached in the minute before the change. Then it undoes nothing.
                           nullable: true
                           type: boolean
+                        interruptions:
+                          description: How often it has broken the soak or bake, and then passed again.
+                          format: int32
+                          type: integer
                         name:
                           description: Name of the check.
                           type: string
@@ -1551,10 +1559,6 @@ spec:
                         threshold:
                           description: Its threshold, such as `max 0.05`.
                           type: string
-                        totalBreaches:
-                          description: All breaches since the change.
-                          format: int32
-                          type: integer
                         value:
                           description: The value that was nearest to the threshold, or furthest beyond it.
                           nullable: true
@@ -1573,6 +1577,12 @@ spec:
                     description: Log index of the newest change that finished its bake.
                     format: int64
                     type: integer
+                  failed:
+                    description: Log indexes of the newest changes that were blamed for a failure.
+                    items:
+                      format: int64
+                      type: integer
+                    type: array
                   failure:
                     description: Why the watch has failed.
                     nullable: true

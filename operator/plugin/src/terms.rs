@@ -10,7 +10,7 @@ pub(crate) struct TermOptions {
     /// the namespace's.
     #[arg(long, value_name = "DURATION", value_parser = Period::parse)]
     pub(crate) undo_window: Option<Period>,
-    /// Undo the change automatically if its rollout fails within the undo window.
+    /// Undo the change automatically if its rollout or watch fails within the undo window.
     #[arg(long)]
     pub(crate) auto_undo: bool,
     /// Publish no earlier than this time, such as 2027-03-01T06:00:00Z. Default: once approved.

@@ -9,7 +9,7 @@ use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt as _};
 
 use self::plan::{Trouble, Write};
-use crate::error::{Error, is_forbidden};
+use crate::error::Error;
 use crate::names::FIELD_MANAGER;
 use crate::runtime::context::{Context, Happened, PROJECTOR, let_in};
 
@@ -36,14 +36,23 @@ pub(super) fn is_snapshot(projection: &str, name: &str) -> bool {
     digest.is_some_and(|hex| hex.len() == SHORT_DIGEST && hex.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-/// The fix, if `error` is that RBAC keeps the operator from the `ConfigMap`s of `object`.
-pub(super) fn forbidden(error: Error, object: &ConfigNamespace, context: &Context) -> Result<Trouble, Error> {
+/// The reasons that [`denial`] gives: RBAC, and a quota or an admission policy.
+pub(super) const WRITE_DENIALS: [&str; 2] = ["Forbidden", "WriteDenied"];
+
+/// The cause and the fix, if `error` is that the API server keeps the operator from the `ConfigMap`s of `object`.
+pub(super) fn denial(error: Error, object: &ConfigNamespace, context: &Context) -> Result<Trouble, Error> {
+    let [forbidden, denied] = WRITE_DENIALS;
     if let Error::Kubernetes { source, .. } = &error
         && let kube::Error::Api(answer) = source.as_ref()
-        && is_forbidden(source)
+        && matches!(answer.code, 400 | 403 | 422)
     {
+        let said = &answer.message;
+        // RBAC says: User "…" cannot create resource "configmaps".
+        if !said.contains("\" cannot ") {
+            return Ok((denied, format!("a ConfigMap cannot be written: {said}")));
+        }
         let fix = let_in(&object.namespace().unwrap_or_default(), &context.namespace, PROJECTOR);
-        return Ok(("Forbidden", format!("{fix} ({})", answer.message)));
+        return Ok((forbidden, format!("{fix} ({said})")));
     }
     Err(error)
 }

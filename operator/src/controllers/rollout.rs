@@ -32,7 +32,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_api::internal::ConfigNamespace as Declared;
-use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, ProjectionProblem, Watch};
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, Watch};
 use confman_translate as translate;
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
@@ -128,6 +128,7 @@ async fn reconcile_one(seen: &ConfigNamespace, context: &Context) -> Result<Dura
     let Some(declared) = declared(&owner).await? else {
         return Ok(STOPPED_POLL);
     };
+    let before = progress.rollouts.clone();
     progress.prune(&owner).await?;
     // One that fails must not keep the others from taking back a bad change.
     let mut results = Vec::new();
@@ -138,6 +139,7 @@ async fn reconcile_one(seen: &ConfigNamespace, context: &Context) -> Result<Dura
         let adopted = watch::adopted(&cluster_id, revision(declared.revision));
         results.push(Box::pin(reconcile_watch(&owner, settings, adopted, &mut progress)).await);
     }
+    execute::delete_unused(&owner, &before, &progress.rollouts).await?;
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
     Ok(delays.into_iter().flatten().fold(IDLE_POLL, Duration::min))
 }
@@ -176,15 +178,13 @@ async fn reconcile_rollout(
         execute::rollout(owner, &observed, status, actions.steps, progress).await?;
         Ok(Ok(actions.requeue))
     };
-    let (reason, message) = match step.await {
+    let trouble = match step.await {
         Ok(Ok(requeue)) => return Ok(requeue),
         Ok(Err(trouble)) => trouble,
-        Err(error) => config_map::forbidden(error, owner.object, owner.context)?,
+        Err(error) => config_map::denial(error, owner.object, owner.context)?,
     };
     if let Some(mut status) = progress.rollout(name).cloned() {
-        status.blocked = Some(message.clone());
-        let reason = reason.to_owned();
-        status.problem = Some(ProjectionProblem { reason, message });
+        plan::record_blocked(&mut status, trouble);
         progress.store_rollout(&status, owner).await?;
     }
     Ok(Some(STOPPED_POLL))

@@ -6,7 +6,7 @@ use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::kubernetes;
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::Deployment;
-use k8s_openapi::api::core::v1::{ConfigMap, Pod};
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, ResourceQuota};
 use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch, PatchParams};
 use kube::{Api, Client};
 use serde_json::{Value, json};
@@ -17,6 +17,11 @@ use crate::world::{CLUSTER, World};
 
 fn pod_spec(config_map: &str) -> Value {
     json!({"containers": [{"name": "app", "image": "app", "envFrom": [{"configMapRef": {"name": config_map}}]}]})
+}
+
+/// A schema that keeps the spec from reaching the nodes.
+fn missing_schema() -> Value {
+    json!({"configMapRef": {"name": "none", "key": "schema", "digest": format!("sha256:{}", "0".repeat(64))}})
 }
 
 fn workloads(client: &Client, namespace: &str, kind: &str) -> Api<DynamicObject> {
@@ -199,11 +204,9 @@ async fn a_rollout_stays_in_effect_until_two_admins_have_removed_it() {
         .await;
 
     let maps = world.api::<ConfigMap>();
-    let missing =
-        json!({"configMapRef": {"name": "none", "key": "schema", "digest": format!("sha256:{}", "0".repeat(64))}});
     for (value, author, schema, condition, reason) in [
         ("v1", "bob", Value::Null, "Stalled", "Forbidden"),
-        ("v2", "platform", missing, "Reconciling", "SchemaMissing"),
+        ("v2", "platform", missing_schema(), "Reconciling", "SchemaMissing"),
         ("v3", "platform", Value::Null, "GovernancePending", "WaitingForReviews"),
     ] {
         let removal = json!({"projections": projections(Value::Null), "schema": schema});
@@ -262,4 +265,58 @@ async fn a_check_without_a_prometheus_blocks_a_watch() {
         check["threshold"] == "min 0.5" && check["error"] == format!("ConfmanCluster {CLUSTER} has no spec.prometheus")
     };
     world.api().wait("payments", "the check says why", is_explained).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rollout_that_the_nodes_have_not_seen_is_not_in_effect() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let projections = |rollout: Value| json!([{"configMapName": "shop", "format": "keys", "rollout": rollout}]);
+    world
+        .declare_payments(json!({"projections": projections(Value::Null)}))
+        .await;
+    let rollout = json!({"stages": [{"name": "main", "workloads": [{"kind": "Deployment", "name": "shop"}]}]});
+    let edit = json!({"projections": projections(rollout), "schema": missing_schema()});
+    world.change_namespace("payments", "bob", edit).await;
+    world
+        .wait_namespace_reason("payments", "Reconciling", "SchemaMissing")
+        .await;
+    let status = world.api::<ConfigNamespace>().must_get("payments").await.status;
+    assert_eq!(status.expect("it has one").projections[0].rollout, None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_denied_config_map_blocks_the_rollout_until_it_is_allowed() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let (client, namespace) = (&world.client, world.namespace.as_str());
+    rights::bind(client, namespace, namespace, "ClusterRole", ROLLOUT).await;
+    let rollout = json!({"stages": [{"name": "main", "workloads": [{"kind": "Deployment", "name": "shop"}]}]});
+    let projections = json!({"projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]});
+    world.declare_payments(projections).await;
+    let maps = world.api::<ConfigMap>();
+    maps.wait("shop", "it is projected", |_| true).await;
+    sync(
+        client,
+        (namespace, "Deployment", "shop"),
+        json!({ROLLOUT_OPT_IN: "payments"}),
+    )
+    .await;
+    let (quotas, full) = (world.api::<ResourceQuota>(), json!({"count/configmaps": "1"}));
+    let quota = json!({"metadata": {"name": "full"}, "spec": {"hard": full}});
+    quotas
+        .must_create(quota)
+        .await;
+    let used = json!({"status": {"hard": full, "used": full}});
+    quotas.merge_status("full", &used).await.expect("it is written");
+    world.publish("first", "v1").await;
+    let said = world.wait_reason("first", "RolloutBlocked").await;
+    assert!(said.contains("exceeded quota") && !said.contains("RBAC"), "{said}");
+    assert_eq!(
+        world.api::<Deployment>().must_get("shop").await.metadata.generation,
+        Some(1)
+    );
+    quotas
+        .delete("full", &DeleteParams::default())
+        .await
+        .expect("it is deleted");
+    world.wait_reason("first", "RollingOut").await;
 }

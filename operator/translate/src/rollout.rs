@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::ids::Period;
 use confman_api::safeguards::{
-    CheckRule, DEFAULT_BAKE, DEFAULT_DEADLINE, DEFAULT_SOAK, HealthRules, RolloutRules, Safeguards, StageRules, Threshold,
-    WatchRules,
+    CheckRule, DEFAULT_BAKE, DEFAULT_DEADLINE, DEFAULT_SOAK, HealthRules, RolloutRules, Safeguards, StageRules,
+    Threshold, WatchRules,
 };
 use confman_crds::{Check, ConfigNamespaceSpec, Projection, Watch, WorkloadRef};
 
@@ -77,7 +77,10 @@ fn checks(owner: &str, given: &[Check]) -> Result<BTreeMap<String, CheckRule>, F
         if query.is_empty() {
             return Err(FieldError::new(&format!("{field}.query"), "it is empty"));
         }
-        if checks.insert(check.name.clone(), CheckRule { query, threshold }).is_some() {
+        if checks
+            .insert(check.name.clone(), CheckRule { query, threshold })
+            .is_some()
+        {
             let detail = format!("another check is also named {}; rename one of them", check.name);
             return Err(FieldError::new(&format!("{field}.name"), detail));
         }
@@ -132,7 +135,11 @@ pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<S
             name: stage.name,
             config_map: stage.config_map,
             soak: given.soak.as_ref().and(Some(stage.soak)),
-            health: health(&stage.workloads, stage.checks, given.deadline.as_ref().and(Some(stage.deadline))),
+            health: health(
+                &stage.workloads,
+                stage.checks,
+                given.deadline.as_ref().and(Some(stage.deadline)),
+            ),
         });
         let rules = RolloutRules {
             stages: stages.collect(),
@@ -144,7 +151,11 @@ pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<S
         let watch = watch(given)?;
         safeguards.watch = Some(WatchRules {
             bake: given.bake.as_ref().and(Some(watch.bake)),
-            health: health(&watch.workloads, watch.checks, given.deadline.as_ref().and(Some(watch.deadline))),
+            health: health(
+                &watch.workloads,
+                watch.checks,
+                given.deadline.as_ref().and(Some(watch.deadline)),
+            ),
         });
     }
     Ok(safeguards)
@@ -296,9 +307,21 @@ mod tests {
             (json!({"deadline": "0s"}), "deadline", "such as 10m"),
             (json!({"soak": "99999999999d"}), "soak", ""),
             (json!({"checks": [check(json!({}))]}), "checks[0]", "exactly one"),
-            (json!({"checks": [check(json!({"max": 1, "min": 0}))]}), "checks[0]", "exactly one"),
-            (json!({"checks": [check(json!({"max": 1, "query": " \n"}))]}), "checks[0].query", "empty"),
-            (json!({"checks": [check(json!({"max": 1})), check(json!({"min": 0.5}))]}), "checks[1].name", "rename"),
+            (
+                json!({"checks": [check(json!({"max": 1, "min": 0}))]}),
+                "checks[0]",
+                "exactly one",
+            ),
+            (
+                json!({"checks": [check(json!({"max": 1, "query": " \n"}))]}),
+                "checks[0].query",
+                "empty",
+            ),
+            (
+                json!({"checks": [check(json!({"max": 1})), check(json!({"min": 0.5}))]}),
+                "checks[1].name",
+                "rename",
+            ),
         ] {
             let error = longest_soak(&projections(&stage)).expect_err(field);
             assert_eq!(error.field, format!("spec.projections[0].rollout.stages[1].{field}"));

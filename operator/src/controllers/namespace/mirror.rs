@@ -163,8 +163,14 @@ fn has_accepted_safeguards(observed: &Observed) -> bool {
     let in_force = in_force
         .map(|known| Safeguards::of(&known.settings))
         .unwrap_or_default();
-    translate::rollout::safeguards(&spec.projections, spec.watch.as_ref())
-        .is_ok_and(|it| in_force.admits_unstamped(&it))
+    let Ok(wanted) = translate::rollout::safeguards(&spec.projections, spec.watch.as_ref()) else {
+        return false;
+    };
+    // Before the nodes record them, stages that are in effect already stay so.
+    let status = observed.object.status.as_ref();
+    let is_in_effect =
+        status.is_some_and(|it| translate::rollout::safeguards(&it.projections, None).as_ref() == Ok(&wanted));
+    wanted == in_force || (in_force.admits_unstamped(&wanted) && (is_in_effect || !observed.governs_safeguards))
 }
 
 /// Whether `told` keeps values from pods, or webhooks from working, until somebody changes something.

@@ -32,7 +32,7 @@ pub(super) async fn project(
         return Ok(None);
     }
     Box::pin(project_all(object, courier, context)).await.or_else(|error| {
-        let (reason, message) = config_map::forbidden(error, object, context)?;
+        let (reason, message) = config_map::denial(error, object, context)?;
         Ok(Some(Wanted::new(PROJECTED, "False", reason, message)))
     })
 }

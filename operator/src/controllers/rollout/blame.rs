@@ -6,6 +6,9 @@ use confman_crds::{DeliveryState, WorkloadStatus};
 use super::facts::{Step, Workload};
 use super::health::other_cause;
 
+/// Why a failure undoes nothing, although pods ran the change.
+pub(super) const FAILED_BEFORE: &str = "an earlier change has failed here and was not undone";
+
 /// A failed workload or check.
 pub(super) struct Failure {
     pub(super) why: String,

@@ -57,6 +57,10 @@ fn explain_waiting(pod: &mut Pod, events: &[Event]) {
     if let Some(event) = events.iter().rfind(|event| has_reason(event, &POD_OBSTACLES)) {
         let cause = detailed(event.reason.as_deref().unwrap_or_default(), event.message.as_deref());
         pod.why = format!("{}: {cause}", pod.why);
+        // The counterpart, for `items` of a volume, of a missing key in `env`.
+        if cause.contains("configmap references non-existent config key") {
+            pod.state = PodState::Crashing;
+        }
     }
 }
 
@@ -75,6 +79,28 @@ fn explain_exit(pod: &mut Pod, events: &[Event]) {
             .chain(pod.exit.as_mut().map(|exit| &mut exit.why))
         {
             *why = format!("{why}, after it failed its {probe}");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_mount_is_the_fault_of_a_change_only_for_a_missing_config_map_key() {
+        for (cause, expected) in [
+            ("configmap references non-existent config key: port", PodState::Crashing),
+            ("secret \"tls\" not found", PodState::Waiting),
+        ] {
+            let event = Event {
+                reason: Some("FailedMount".to_owned()),
+                message: Some(format!("MountVolume.SetUp failed for volume \"config\" : {cause}")),
+                ..Event::default()
+            };
+            let mut pod = Pod::default();
+            explain_waiting(&mut pod, &[event]);
+            assert_eq!((pod.state, pod.why.contains(cause)), (expected, true));
         }
     }
 }

@@ -10,16 +10,16 @@ use confman_api::safeguards::{CheckRule, Threshold};
 use confman_crds::{CheckState, CheckStatus};
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Actions, Facts, elapsed, time};
-use super::health::{Signal, grace};
+use super::facts::{Actions, Facts, duration, elapsed, time};
+use super::health::{RECOVERY, Signal, grace};
 use crate::runtime::prometheus::Query;
 
 /// Time between two evaluations of a check.
 const INTERVAL: SignedDuration = SignedDuration::from_secs(10);
 /// Consecutive breaches that fail a check.
 const MAX_BREACHES: i32 = 3;
-/// Breaches in all from which a check that never fails is reported as blocking.
-const UNSTABLE: i32 = 2 * MAX_BREACHES;
+/// Interruptions from which a check that never fails is reported as blocking.
+const UNSTABLE: i32 = 3;
 /// How far before a change a breach counts as failing already.
 const BASELINE: SignedDuration = SignedDuration::from_mins(1);
 /// How long a check may give no result before that breaks the soak, and an error before it blocks.
@@ -69,6 +69,40 @@ pub(super) fn assess(
     outcome
 }
 
+/// Whether one of `rules` would count as failing before a change that pods got now. Until that is known, it may.
+pub(super) fn is_baseline_failing(rules: &BTreeMap<String, CheckRule>, facts: &Facts, actions: &mut Actions) -> bool {
+    let mut is_failing = false;
+    for rule in rules.values() {
+        is_failing |= match sample(baseline(rule, facts.now), facts, actions) {
+            Some(result) => result
+                .iter()
+                .flatten()
+                .any(|value| rule.threshold.is_breached_by(*value)),
+            None => true,
+        };
+    }
+    if is_failing {
+        actions.requeue_within(INTERVAL.unsigned_abs());
+    }
+    is_failing
+}
+
+/// Prometheus keeps the past, so the baseline can be read at any time after the change.
+fn baseline(rule: &CheckRule, started: Timestamp) -> Query {
+    Query {
+        promql: rule.query.clone(),
+        start: started.checked_sub(BASELINE).unwrap_or(started),
+        end: started,
+    }
+}
+
+/// The result of `query`; none until the controller has read it.
+fn sample<'a>(query: Query, facts: &'a Facts, actions: &mut Actions) -> Option<&'a Result<Vec<f64>, String>> {
+    let found = facts.samples.get(&query);
+    actions.needs.queries.extend(found.is_none().then_some(query));
+    found
+}
+
 /// The status of a check; a new one if its rule has changed.
 fn status_of(all: &[CheckStatus], name: &str, rule: &CheckRule) -> CheckStatus {
     let threshold = rule.threshold.to_string();
@@ -94,19 +128,14 @@ fn evaluate(
         actions.requeue_within((INTERVAL - age).unsigned_abs());
         return Signal::Healthy;
     }
-    let mut sample = |start, end| {
-        let promql = rule.query.clone();
-        let query = Query { promql, start, end };
-        let found = facts.samples.get(&query);
-        actions.needs.queries.extend(found.is_none().then_some(query));
-        found
+    let is_new = status.failed_before.is_none();
+    let before = is_new.then(|| sample(baseline(rule, started), facts, actions));
+    let current = Query {
+        promql: rule.query.clone(),
+        start: facts.now,
+        end: facts.now,
     };
-    // Prometheus keeps the past, so the baseline can be read at any time after the change.
-    let baseline = status.failed_before.is_none().then(|| {
-        let start = started.checked_sub(BASELINE).unwrap_or(started);
-        sample(start, started)
-    });
-    let result = match (baseline, sample(facts.now, facts.now)) {
+    let result = match (before, sample(current, facts, actions)) {
         (Some(None), _) | (_, None) => return Signal::Unconfirmed,
         (Some(Some(error @ Err(_))), _) => error,
         (Some(Some(Ok(before))), Some(result)) => {
@@ -137,7 +166,13 @@ fn record(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, 
         None if result.is_ok() => CheckState::NoData,
         None => CheckState::Error,
     };
-    if state != status.state {
+    let has_no_result = |state| matches!(state, CheckState::NoData | CheckState::Error);
+    if state == CheckState::Passing {
+        let was_missing = has_no_result(status.state) && elapsed(&mut status.since, now) >= TOLERATED;
+        let was_broken = was_missing || status.state == CheckState::Breaching;
+        status.interruptions = status.interruptions.saturating_add(was_broken.into());
+    }
+    if state != status.state && !(has_no_result(state) && has_no_result(status.state)) {
         status.since = Some(now.to_string());
     }
     let is_breach = state == CheckState::Breaching;
@@ -146,7 +181,6 @@ fn record(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, 
     } else {
         0
     };
-    status.total_breaches = status.total_breaches.saturating_add(is_breach.into());
     status.value = worst.map(|value| value.to_string());
     status.error = result.as_ref().err().cloned();
     (status.state, status.checked_at) = (state, Some(now.to_string()));
@@ -186,8 +220,9 @@ fn blocked(status: &CheckStatus, rule: &CheckRule, lasted: SignedDuration, deadl
         CheckState::Breaching if status.failed_before == Some(true) && is_overdue => {
             format!("{}, and was failing before the change", breach(status, rule))
         }
-        CheckState::Breaching if status.breaches < MAX_BREACHES && status.total_breaches >= UNSTABLE => {
-            format!("{}, and keeps breaching now and then", breach(status, rule))
+        CheckState::Passing if lasted >= duration(RECOVERY) => return None,
+        _ if status.interruptions >= UNSTABLE && failure(status, rule).is_none() => {
+            "keeps breaching or losing its data, so the soak never ends".to_owned()
         }
         CheckState::Pending | CheckState::Passing | CheckState::Breaching | CheckState::NoData | CheckState::Error => {
             return None;

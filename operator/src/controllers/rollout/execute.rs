@@ -1,9 +1,12 @@
 //! Stores the progress of a rollout or watch, and then takes its steps.
 
+use std::collections::BTreeSet;
+
 use confman_api::digest::Digest;
 use confman_api::ids::RequestId;
 use confman_api::projection::FailedRollout;
 use confman_crds::{ROLLOUT_RESTART, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef};
+use confman_translate::rollout::stages;
 use confman_translate::text::cut;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::Pod;
@@ -15,7 +18,7 @@ use super::contents::snapshots;
 use super::facts::Step;
 use super::observe::Owner;
 use super::observed::Observed;
-use super::plan::{record_restart, record_undo};
+use super::plan::{record_blocked, record_restart, record_undo};
 use super::progress::Progress;
 use super::{blame, events};
 use crate::controllers::config_map::{self, is_snapshot};
@@ -38,17 +41,21 @@ pub(super) async fn rollout(
 ) -> Result<(), Error> {
     let (context, namespace) = (owner.context, owner.namespace());
     progress.store_rollout(&status, owner).await?;
-    for event in observed
-        .stored
-        .iter()
-        .flat_map(|old| events::of_rollout(old, &status))
-        .collect::<Vec<_>>()
-    {
+    let events = observed.stored.as_ref().map(|old| events::of_rollout(old, &status));
+    for event in events.unwrap_or_default() {
         context.tell(owner.object, event).await;
     }
+    let mut is_denied = false;
     for step in steps {
         match step {
-            Step::Write(write) => config_map::write(owner.object, write, context).await?,
+            // Pods would restart with the wrong content. An undo needs no ConfigMap.
+            Step::Write(_) | Step::Restart { .. } | Step::DeletePod { .. } if is_denied => {}
+            Step::Write(write) => {
+                if let Err(error) = config_map::write(owner.object, write, context).await {
+                    record_blocked(&mut status, config_map::denial(error, owner.object, context)?);
+                    is_denied = true;
+                }
+            }
             Step::Restart { workload, uid, restart } => {
                 let patched = annotate(&namespace, (&workload, &uid), &restart, context).await;
                 record_restart(
@@ -72,16 +79,34 @@ pub(super) async fn rollout(
         }
         progress.store_rollout(&status, owner).await?;
     }
-    let kept = snapshots(&status);
-    if observed
-        .stored
-        .as_ref()
-        .is_some_and(|old| !snapshots(old).is_subset(&kept))
-    {
-        let is_unused = |name: &str| is_snapshot(observed.name, name) && !kept.contains(name);
-        config_map::delete_own(owner.object, is_unused, context).await?;
-    }
     Ok(())
+}
+
+/// Deletes the snapshots and stage `ConfigMap`s that the rollouts `before` had, and that neither those `after` nor a plain
+/// projection has.
+pub(super) async fn delete_unused(
+    owner: &Owner<'_>,
+    before: &[RolloutStatus],
+    after: &[RolloutStatus],
+) -> Result<(), Error> {
+    let names = |rollouts: &[RolloutStatus]| -> BTreeSet<String> {
+        let stages = rollouts.iter().flat_map(|rollout| &rollout.stages);
+        let stages = stages.map(|stage| stage.config_map_name.clone());
+        stages.chain(rollouts.iter().flat_map(snapshots)).collect()
+    };
+    let (had, mut kept) = (names(before), names(after));
+    for (index, projection) in owner.object.spec.projections.iter().enumerate() {
+        let stages = stages(index, projection).unwrap_or_default();
+        kept.extend(stages.is_empty().then(|| projection.config_map_name.clone()));
+        kept.extend(stages.into_iter().map(|stage| stage.config_map));
+    }
+    if had.is_subset(&kept) {
+        return Ok(());
+    }
+    // Also snapshots that were left when the operator stopped just here.
+    let is_stale = |name: &str| before.iter().any(|it| is_snapshot(&it.config_map_name, name));
+    let is_unused = |name: &str| !kept.contains(name) && (had.contains(name) || is_stale(name));
+    config_map::delete_own(owner.object, is_unused, owner.context).await
 }
 
 /// Stores `next`, and takes the `steps` of a watch, which restarts nothing.

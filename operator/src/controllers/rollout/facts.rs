@@ -52,6 +52,8 @@ pub(super) struct Workload {
     pub(super) selector: String,
     /// None until they are listed.
     pub(super) pods: Option<Vec<Pod>>,
+    /// Those that have ended as [`PodState::Evicted`], and are not among `pods`.
+    pub(super) evicted: Vec<Pod>,
 }
 
 impl Workload {
@@ -79,7 +81,7 @@ pub(super) struct Pod {
     pub(super) exit: Option<Exit>,
 }
 
-/// Only `Starting`, `LostReadiness` and `Crashing` say anything about the configuration that a pod runs.
+/// Only `Starting`, `LostReadiness`, `Crashing` and `Evicted` say anything about the configuration that a pod runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum PodState {
     /// It lacks a node, an image, a volume, a network or a readiness gate.
@@ -91,6 +93,8 @@ pub(super) enum PodState {
     LostReadiness,
     /// A container crash-loops, or lacks a `ConfigMap` key.
     Crashing,
+    /// It has exceeded a storage limit of its own, rather than its node running short.
+    Evicted,
     Terminating,
 }
 

@@ -81,9 +81,12 @@ pub(super) struct Scope<'a> {
 impl Scope<'_> {
     /// The pods of `workload` that have the change and are not being deleted.
     pub(super) fn pods<'w>(&self, workload: &'w Workload) -> Vec<&'w Pod> {
-        let has_change = |pod: &&Pod| self.restart.is_none() || pod.restart.as_deref() == self.restart;
-        let pods = workload.pods().iter().filter(has_change);
+        let pods = workload.pods().iter().filter(|pod| self.has_change(pod));
         pods.filter(|pod| pod.state != PodState::Terminating).collect()
+    }
+
+    fn has_change(&self, pod: &Pod) -> bool {
+        self.restart.is_none() || pod.restart.as_deref() == self.restart
     }
 
     fn is_restarted(&self, workload: &Workload) -> bool {
@@ -188,7 +191,7 @@ pub(super) fn assess(
     };
     let is_replaced = count_progress(status, workload, scope);
     let pods = scope.pods(workload);
-    if let Some(why) = failure(workload, &pods, scope).or_else(|| count_interruption(status, &pods)) {
+    if let Some(why) = failure(workload, &pods, scope).or_else(|| count_interruption(status, workload, &pods, scope)) {
         (status.state, status.message) = (State::Failed, Some(why));
         (status.ready_pods, status.unready_since) = (None, None);
         return Signal::Broken;
@@ -278,7 +281,12 @@ fn failure(workload: &Workload, pods: &[&Pod], scope: &Scope<'_>) -> Option<Stri
 
 /// Counts a restart or loss of readiness since the last observation, which breaks the soak. Gives the failure if that
 /// was one too many.
-fn count_interruption(status: &mut WorkloadStatus, pods: &[&Pod]) -> Option<String> {
+fn count_interruption(
+    status: &mut WorkloadStatus,
+    workload: &Workload,
+    pods: &[&Pod],
+    scope: &Scope<'_>,
+) -> Option<String> {
     let seen = status.ready_pods.as_ref();
     let seen = seen.and_then(|seen| time(Some(&seen.created_at)).zip(time(Some(&seen.changed_at))));
     let last = time(status.interrupted_at.as_ref());
@@ -291,8 +299,12 @@ fn count_interruption(status: &mut WorkloadStatus, pods: &[&Pod]) -> Option<Stri
                 && last.is_none_or(|last| pod.changed.duration_since(last) > ONE_INTERRUPTION)
         }
     };
-    let Some(pod) = pods.iter().find(is_interrupted) else {
-        // Pods that replace all those of the soak, as after an eviction, have proved nothing yet.
+    // Evicted pods stay listed. Without the restart annotation, only their time tells that they had the change.
+    let counted = last.max(seen.map(|(_, changed)| changed));
+    let is_new = |pod: &&Pod| scope.has_change(pod) && counted.map_or(scope.restart.is_some(), |at| pod.changed > at);
+    let evicted = workload.evicted.iter().filter(is_new).max_by_key(|pod| pod.changed);
+    let Some(pod) = evicted.or_else(|| pods.iter().find(is_interrupted).copied()) else {
+        // Pods that replace all those of the soak, as after a drain, have proved nothing yet.
         let has_soaked = |pod: &&Pod| pod.state == PodState::Ready && seen.is_some_and(|(at, _)| pod.created <= at);
         status.ready_pods.take_if(|_| !pods.iter().any(has_soaked));
         return None;
@@ -303,7 +315,8 @@ fn count_interruption(status: &mut WorkloadStatus, pods: &[&Pod]) -> Option<Stri
         return None;
     }
     status.interruptions = 0;
-    let exit = pod.exit.as_ref().map(|exit| format!("; {}", exit.why));
+    let exit = pod.exit.as_ref().map(|exit| &exit.why);
+    let exit = evicted.map(|pod| &pod.why).or(exit).map(|why| format!("; {why}"));
     Some(format!(
         "pods restarted or lost readiness {MAX_INTERRUPTIONS} times, last pod {}{}",
         pod.name,

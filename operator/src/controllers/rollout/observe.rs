@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use confman_api::client::CourierClient;
 use confman_api::ids::{NamespacePath, Period};
+use confman_api::projection::Projection as Files;
 use confman_crds::{ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WorkloadKind, WorkloadRef};
 use confman_translate::rollout::Stage;
 use futures::future::join_all;
@@ -13,7 +14,7 @@ use kube::ResourceExt as _;
 use kube::api::ListParams;
 
 use super::contents::snapshots;
-use super::facts::{Actions, Facts, Needs, Workload};
+use super::facts::{Actions, Facts, Needs, PodState, Workload};
 use super::observed::Observed;
 use super::{causes, pod, workload};
 use crate::controllers::config_map::plan::{Trouble, digest, files_of};
@@ -46,9 +47,20 @@ impl<'a> Owner<'a> {
         stored: Option<RolloutStatus>,
     ) -> Result<Result<Observed<'a>, Trouble>, Error> {
         let name = &projection.config_map_name;
-        let live = match source::files(self.object, projection, self.nodes).await? {
-            Ok(live) => live,
-            Err(trouble) => return Ok(Err(trouble)),
+        let (live, unreadable) = match (source::files(self.object, projection, self.nodes).await?, &stored) {
+            (Ok(live), _) => (live, None),
+            // The change before it must still be watched.
+            (Err(trouble), Some(stored)) => {
+                let index = stored.revision.unsigned_abs();
+                (
+                    Files {
+                        index,
+                        ..Files::default()
+                    },
+                    Some(trouble),
+                )
+            }
+            (Err(trouble), None) => return Ok(Err(trouble)),
         };
         let mut publications = Vec::new();
         if let Some(after) = stored.as_ref().map(|stored| good_revision(stored).unsigned_abs()) {
@@ -77,6 +89,7 @@ impl<'a> Owner<'a> {
             stages,
             bake,
             live,
+            unreadable,
             stored,
             publications,
             config_maps: maps,
@@ -147,7 +160,9 @@ impl<'a> Owner<'a> {
         let (namespace, selected) = (self.namespace(), ListParams::default().labels(&found.selector));
         match self.context.api::<Pod>(&namespace).list(&selected).await {
             Ok(pods) => {
-                found.pods = Some(pods.iter().filter_map(|it| pod::of(name, it, facts.now)).collect());
+                let own = pods.iter().filter_map(|it| pod::of(name, it, facts.now));
+                let (evicted, others) = own.partition(|pod| pod.state == PodState::Evicted);
+                (found.evicted, found.pods) = (evicted, Some(others));
                 causes::explain(found, &self.context.api(&namespace)).await;
             }
             Err(error) if is_forbidden(&error) => drop(facts.workloads.insert(name.clone(), Err(self.forbidden()))),

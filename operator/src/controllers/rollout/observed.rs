@@ -8,6 +8,8 @@ use confman_crds::{ConfigNamespace, RolloutStatus};
 use confman_translate::rollout::Stage;
 use k8s_openapi::api::core::v1::ConfigMap;
 
+use crate::controllers::config_map::plan::Trouble;
+
 /// The settings, content and stored progress of one projection's rollout.
 #[derive(Clone, Debug)]
 pub(super) struct Observed<'a> {
@@ -18,6 +20,8 @@ pub(super) struct Observed<'a> {
     pub(super) bake: Period,
     /// What is published now.
     pub(super) live: Files,
+    /// Why the nodes do not render that. `live` is empty then, and the content that is rolled out stays.
+    pub(super) unreadable: Option<Trouble>,
     pub(super) stored: Option<RolloutStatus>,
     /// What was published after the last good content. It was read after `live`.
     pub(super) publications: Vec<Publication>,

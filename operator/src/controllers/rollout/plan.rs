@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use confman_api::ids::Period;
 use confman_api::projection::Projection as Files;
-use confman_crds::{GoodContent, ProjectionProblem, RolloutStatus, StageStatus, WorkloadRef};
+use confman_crds::{DeliveryState, GoodContent, ProjectionProblem, RolloutStatus, StageStatus, WorkloadRef};
 
 use super::contents::{self, CONTENT_LOST};
 use super::facts::{Actions, Facts};
@@ -14,6 +14,8 @@ use super::history::History;
 use super::observed::Observed;
 use super::stage::{self, Target};
 use super::target::{self, last_good};
+use crate::controllers::config_map::WRITE_DENIALS;
+use crate::controllers::config_map::plan::Trouble;
 use crate::rollout_phase::{Phase, good_revision, has_passed, phase};
 
 /// The longest soak of a new change that comes with an undo.
@@ -35,14 +37,22 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
         // A publish may have waited for this.
         actions.requeue_within(Duration::ZERO);
     }
-    let (writes, troubles) = contents::writes(observed, &status, &contents);
+    let (writes, mut troubles) = contents::writes(observed, &status, &contents);
+    troubles.splice(..0, observed.unreadable.clone());
+    // A denied write is tried again, and its denial stands until it succeeds.
+    let is_denied = status
+        .problem
+        .as_ref()
+        .is_some_and(|it| WRITE_DENIALS.contains(&it.reason.as_str()));
+    if !is_denied || writes.is_empty() {
+        let blocking = troubles.iter().find(|(reason, _)| *reason != CONTENT_LOST);
+        status.blocked = blocking.map(|(_, message)| message.clone());
+        status.problem = troubles.first().map(|(reason, _)| ProjectionProblem {
+            reason: (*reason).to_owned(),
+            message: Vec::from_iter(troubles.iter().map(|(_, message)| message.as_str())).join("; "),
+        });
+    }
     actions.steps.splice(..0, writes);
-    let blocking = troubles.iter().find(|(reason, _)| *reason != CONTENT_LOST);
-    status.blocked = blocking.map(|(_, message)| message.clone());
-    status.problem = troubles.first().map(|(reason, _)| ProjectionProblem {
-        reason: (*reason).to_owned(),
-        message: Vec::from_iter(troubles.iter().map(|(_, message)| message.as_str())).join("; "),
-    });
     if status.problem.is_some() || matches!(phase(&status), Phase::Failed | Phase::Blocked) {
         actions.requeue_within(STOPPED_POLL);
     }
@@ -51,7 +61,9 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
 
 /// Whether the content only takes changes back.
 fn only_undoes(observed: &Observed<'_>, status: &RolloutStatus) -> bool {
-    History::between(&observed.publications, good_revision(status), status.revision).only_undoes()
+    let history = History::between(&observed.publications, good_revision(status), status.revision);
+    // Changes and their undos cancel out. What still differs then has another cause, such as a key that became final.
+    history.only_undoes() && (history.undoes_earlier_change() || status.digest == last_good(status).digest)
 }
 
 /// Advances every stage, and gives the health of those that have the change.
@@ -90,7 +102,7 @@ fn plan_stages(observed: &Observed<'_>, facts: &Facts, status: &mut RolloutStatu
 }
 
 /// Returns stages to the last good content after a failure: all of them if the change is to blame, else the one whose turn
-/// it is. Tells whether any did.
+/// it is, or whose abandoned content crashes. Tells whether any did.
 fn restore_failed(
     observed: &Observed<'_>,
     facts: &Facts,
@@ -108,13 +120,20 @@ fn restore_failed(
     for (stage, spec) in status.stages.iter_mut().zip(observed.stages) {
         let was_down = stage.workloads.iter().any(|workload| workload.was_down);
         let has_failed_turn = stage.failure.is_some() && stage.restart.is_some() && !was_down;
-        if stage.digest == good.digest || !(is_blamed || has_failed_turn) {
+        let has_crashed = stage
+            .workloads
+            .iter()
+            .any(|workload| workload.state == DeliveryState::Failed);
+        let has_failed_abandoned = stage.digest != status.digest && has_crashed;
+        if stage.digest == good.digest || !(is_blamed || has_failed_turn || has_failed_abandoned) {
             continue;
         }
         (stage.digest, stage.restart) = (good.digest.clone(), Some(restart.clone()));
         (stage.revision, stage.delivered_revision) = (good.revision, good.revision);
+        stage.restored_at = Some(facts.now.to_string());
         stage::reset(stage);
-        for (known, name) in stage.workloads.iter_mut().zip(&spec.workloads).filter(|_| !is_blamed) {
+        let will_retry = has_failed_turn && !is_blamed;
+        for (known, name) in stage.workloads.iter_mut().zip(&spec.workloads).filter(|_| will_retry) {
             let found = facts.workloads.get(name).and_then(|found| found.as_ref().ok());
             (known.was_healthy, known.template) = (false, found.map(|found| found.template.clone()));
         }
@@ -154,6 +173,13 @@ fn finish(
         stage.failed_revision = None;
     }
     true
+}
+
+/// Records why the content cannot be read or written.
+pub(super) fn record_blocked(status: &mut RolloutStatus, (reason, message): Trouble) {
+    status.blocked = Some(message.clone());
+    let reason = reason.to_owned();
+    status.problem = Some(ProjectionProblem { reason, message });
 }
 
 /// Records the API server's answer to the restart of `workload`.

@@ -19,7 +19,7 @@ const LOST: [&str; 2] = ["Unknown", "ContainerStatusUnknown"];
 /// Longest text of the kubelet, the scheduler or a controller that is repeated.
 const MAX_DETAIL_BYTES: usize = 400;
 
-/// `pod`, if it belongs to `workload` and has not ended. A main `Deployment` often selects the canary's pods too.
+/// `pod`, if it belongs to `workload` and has not ended for a cause outside of it. A main `Deployment` often selects the canary's pods too.
 pub(super) fn of(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) -> Option<Pod> {
     let (kind, name) = match workload.kind {
         WorkloadKind::Deployment => {
@@ -30,9 +30,12 @@ pub(super) fn of(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) ->
         WorkloadKind::DaemonSet => ("DaemonSet", workload.name.clone()),
     };
     let mut owners = pod.owner_references().iter();
-    let status = pod.status.clone().unwrap_or_default();
+    let status = with_sidecars_as_containers(pod);
     let deleted = deleted_at(pod);
-    let has_ended = matches!(status.phase.as_deref(), Some("Failed" | "Succeeded")) && deleted.is_none();
+    let is_own_eviction = |message: &&str| status.reason.as_deref() == Some("Evicted") && message.contains(" limit");
+    let eviction = status.message.as_deref().filter(is_own_eviction);
+    let has_ended =
+        matches!(status.phase.as_deref(), Some("Failed" | "Succeeded")) && deleted.is_none() && eviction.is_none();
     if has_ended || !owners.any(|of| of.kind == kind && of.name == name) {
         return None;
     }
@@ -46,6 +49,7 @@ pub(super) fn of(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) ->
         .chain(transition)
         .chain(exit.and_then(|(_, exit)| finished(exit)));
     let (state, why) = match deleted {
+        _ if eviction.is_some() => (PodState::Evicted, detailed("it was evicted", eviction)),
         Some(_) => (PodState::Terminating, terminating(pod)),
         None => state(&status, transition, now),
     };
@@ -57,7 +61,10 @@ pub(super) fn of(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) ->
         why,
         is_ready: is_true(ready),
         created,
-        changed: deleted.or(changes.max()).unwrap_or(created),
+        changed: deleted
+            .filter(|_| eviction.is_none())
+            .or(changes.max())
+            .unwrap_or(created),
         exit: exit.map(|(container, exit)| Exit {
             started: started(exit).unwrap_or(created),
             why: format!("container {} exited ({})", container.name, ending(exit)),
@@ -71,6 +78,21 @@ pub(super) fn detailed(what: &str, detail: Option<&str>) -> String {
         Some(detail) => format!("{what} ({})", cut(detail, MAX_DETAIL_BYTES)),
         None => what.to_owned(),
     }
+}
+
+/// The status of `pod`, in which a native sidecar counts as an init container only while the others wait for it to start.
+fn with_sidecars_as_containers(pod: &KubernetesPod) -> PodStatus {
+    let mut status = pod.status.clone().unwrap_or_default();
+    let is_sidecar = |found: &ContainerStatus| {
+        let mut init = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
+        let is_starting = running_since(found).is_some() && found.started != Some(true);
+        !is_starting && init.any(|it| it.name == found.name && it.restart_policy.as_deref() == Some("Always"))
+    };
+    let init = status.init_container_statuses.take().unwrap_or_default();
+    let (sidecars, init): (Vec<_>, Vec<_>) = init.into_iter().partition(is_sidecar);
+    status.init_container_statuses = Some(init);
+    status.container_statuses.get_or_insert_default().extend(sidecars);
+    status
 }
 
 fn state(status: &PodStatus, transition: Option<Timestamp>, now: Timestamp) -> (PodState, String) {
@@ -109,13 +131,15 @@ fn obstacle(status: &PodStatus) -> Option<String> {
     }
     let waiting = containers(status).filter(|container| last_exit(container, status).is_none());
     let mut waiting = waiting.filter_map(|container| Some((container, container.state.as_ref()?.waiting.as_ref()?)));
-    // Containers wait with this reason for an init container, which has its own state.
-    if let Some((container, waiting)) = waiting.find(|(_, it)| it.reason.as_deref() != Some("PodInitializing")) {
+    let runs = |container| running_since(container).is_some() || last_exit(container, status).is_some();
+    // Containers wait with this reason for an init container, and also for their own image.
+    let is_initializing = status.init_container_statuses.iter().flatten().any(runs);
+    let is_obstacle = |reason: Option<&str>| !is_initializing || reason != Some("PodInitializing");
+    if let Some((container, waiting)) = waiting.find(|(_, it)| is_obstacle(it.reason.as_deref())) {
         let reason = waiting.reason.as_deref().unwrap_or("Waiting");
         let what = format!("container {} is in {reason}", container.name);
         return Some(detailed(&what, waiting.message.as_deref()));
     }
-    let runs = |container| running_since(container).is_some() || last_exit(container, status).is_some();
     (!containers(status).any(runs)).then(|| "no container has started".to_owned())
 }
 
@@ -309,6 +333,50 @@ mod tests {
                 "containerStatuses": [container("app", 0, app, &none)]});
             let pod = pod(&status);
             assert_eq!((pod.state, pod.exit.is_some()), (expected, false), "{status}");
+        }
+    }
+
+    #[test]
+    fn a_native_sidecar_can_crash_loop_and_does_not_start_the_deadline_of_the_others() {
+        let (none, initializing) = (json!({}), waits("PodInitializing", ""));
+        for (restarts, state, last, has_started, expected) in [
+            (0, &runs(500), &none, true, Waiting),
+            (0, &runs(500), &none, false, Starting),
+            (
+                1,
+                &waits("CrashLoopBackOff", ""),
+                &ran(9, 8, "Completed"),
+                false,
+                Crashing,
+            ),
+        ] {
+            let mut sidecar = container("proxy", restarts, state, last);
+            sidecar["started"] = json!(has_started);
+            let app = container("app", 0, &initializing, &none);
+            let mut pod = manifest(&json!({"initContainerStatuses": [sidecar], "containerStatuses": [app]}));
+            pod["spec"] = json!({"containers": [], "initContainers": [{"name": "proxy", "restartPolicy": "Always"}]});
+            assert_eq!(pod_of("shop", pod).map(|pod| pod.state), Some(expected), "{state}");
+        }
+    }
+
+    #[test]
+    fn only_an_eviction_for_a_limit_of_the_pod_itself_is_kept() {
+        for (message, expected) in [
+            (
+                "Usage of EmptyDir volume \"cache\" exceeds the limit \"1Mi\". ",
+                Some(PodState::Evicted),
+            ),
+            (
+                "Container app exceeded its local ephemeral storage limit \"1Mi\". ",
+                Some(PodState::Evicted),
+            ),
+            (
+                "The node was low on resource: memory. Threshold quantity: 100Mi, available: 9Mi. ",
+                None,
+            ),
+        ] {
+            let pod = manifest(&json!({"phase": "Failed", "reason": "Evicted", "message": message}));
+            assert_eq!(pod_of("shop", pod).map(|pod| pod.state), expected, "{message}");
         }
     }
 

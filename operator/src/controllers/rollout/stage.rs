@@ -17,16 +17,19 @@ use confman_crds::{
     DeliveryState as State, GoodContent, ROLLOUT_OPT_IN, StageStatus, WorkloadKind, WorkloadRef, WorkloadStatus,
 };
 use confman_translate::rollout::Stage;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
-use super::facts::{Actions, Facts, Pod, PodState, Step, Workload, revision, time};
+use super::facts::{Actions, Facts, Pod, PodState, Step, Workload, duration, revision, time};
 use super::health::{self, RECOVERY, Scope, Signal};
 use super::history::History;
 use super::observed::Observed;
 use super::{blame, checks};
 use crate::controllers::config_map::plan::Trouble;
 use crate::controllers::config_map::short;
+
+/// A stage waits at least this long for its checks to recover: rates over five minutes are common.
+const MIN_COOL_DOWN: SignedDuration = SignedDuration::from_mins(7);
 
 /// What the rollout asks of a stage.
 pub(super) struct Target<'a> {
@@ -58,7 +61,7 @@ enum Mode {
     Passed,
     /// Its pods return to the last good content.
     Restoring,
-    /// Its turn was abandoned, and the next one has not come.
+    /// It has content whose rollout was abandoned, and its next turn has not come.
     Abandoned,
 }
 
@@ -172,7 +175,7 @@ struct Planner<'a> {
 
 impl Planner<'_> {
     fn advance(&self, status: &mut StageStatus, actions: &mut Actions) -> Signal {
-        if self.target.is_due && status.digest != self.target.digest {
+        if self.target.is_due && status.digest != self.target.digest && !self.is_cooling_down(status, actions) {
             self.begin(status);
         }
         if status.digest == self.target.digest {
@@ -180,14 +183,14 @@ impl Planner<'_> {
         }
         let mode = self.mode(status);
         let is_rollout_over = self.target.digest == self.target.last_good.digest;
-        if is_rollout_over || !matches!(mode, Mode::Idle | Mode::Abandoned) {
+        if is_rollout_over || mode != Mode::Idle {
             for (name, workload) in self.spec.workloads.iter().zip(&self.workloads) {
                 workload.iter().for_each(|workload| actions.need_pods(name, workload));
             }
         }
         match mode {
             Mode::Idle => self.idle(status),
-            Mode::Abandoned => reset(status),
+            Mode::Abandoned => self.await_next_turn(status, actions),
             Mode::Restoring => self.restore(status, actions),
             Mode::Turn => return self.take_turn(status, actions),
             Mode::Passed => return self.keep_watching(status, actions),
@@ -201,9 +204,9 @@ impl Planner<'_> {
         match status.restart {
             Some(_) if is_good => Mode::Restoring,
             Some(_) if is_current => Mode::Turn,
-            Some(_) => Mode::Abandoned,
-            None if is_current && !is_good => Mode::Passed,
-            None => Mode::Idle,
+            None if is_good => Mode::Idle,
+            None if is_current => Mode::Passed,
+            Some(_) | None => Mode::Abandoned,
         }
     }
 
@@ -214,6 +217,14 @@ impl Planner<'_> {
     fn history(&self) -> History<'_> {
         let (after, up_to) = (self.target.last_good.revision, self.target.revision);
         History::between(&self.observed.publications, after, up_to)
+    }
+
+    /// Whether the checks still show the harm of content that was taken back. They could not fail the next change then.
+    fn is_cooling_down(&self, status: &StageStatus, actions: &mut Actions) -> bool {
+        let since = time(status.restored_at.as_ref()).map(|at| self.facts.now.duration_since(at));
+        since.is_some_and(|since| since < duration(self.spec.deadline).max(MIN_COOL_DOWN))
+            && !self.is_undo()
+            && checks::is_baseline_failing(&self.spec.checks, self.facts, actions)
     }
 
     /// Gives the stage the new content.
@@ -241,6 +252,7 @@ impl Planner<'_> {
         target.digest.clone_into(&mut status.digest);
         status.restart = Some(restart_annotation(target.revision, target.digest, target.retries));
         (status.started_at, status.untested) = (Some(self.facts.now.to_string()), false);
+        status.restored_at = None;
         reset(status);
     }
 
@@ -255,6 +267,23 @@ impl Planner<'_> {
             status.untested = true;
             for known in status.workloads.iter_mut().filter(|it| it.state == State::Delivered) {
                 known.message = Some("it does not exist yet, so no pod has tested the change".to_owned());
+            }
+        }
+    }
+
+    /// Its pods do not run the new content, so their crash loop blames nothing. It only returns the stage to the last good one.
+    fn await_next_turn(&self, status: &mut StageStatus, actions: &mut Actions) {
+        reset(status);
+        actions.requeue_within(health::SOAK_POLL);
+        for (known, workload) in status.workloads.iter_mut().zip(&self.workloads) {
+            let has_crashed = workload.as_ref().is_ok_and(|workload| {
+                let mut pods = workload.pods().iter();
+                health::other_cause(known, workload).is_none() && pods.any(|pod| pod.state == PodState::Crashing)
+            });
+            if has_crashed {
+                known.state = State::Failed;
+            } else if known.state == State::Failed {
+                known.state = State::RollingOut;
             }
         }
     }
@@ -418,8 +447,12 @@ impl Planner<'_> {
         }
         let history = self.history();
         let earlier = status.failed_revision.filter(|at| *at < self.target.revision);
-        let has_failed_before = earlier.is_some_and(|at| history.changes().any(|found| revision(found.index) <= at));
-        let excuse = has_failed_before.then_some("an earlier change has failed here and was not undone");
+        let has_failed_before = earlier.is_some_and(|at| {
+            // Content also changes without a publication, as when a parent makes a key final. No undo takes that back.
+            let failed = History::between(&self.observed.publications, self.target.last_good.revision, at);
+            failed.changes().next().is_none() || history.changes().any(|found| revision(found.index) <= at)
+        });
+        let excuse = has_failed_before.then_some(blame::FAILED_BEFORE);
         let suspects = history.changes();
         let suspects = suspects.filter(|found| !self.target.unseen.contains(&revision(found.index)));
         let cause = format!("stage {} failed: {}", status.name, failure.why);

@@ -103,7 +103,7 @@ fn retarget(observed: &Observed<'_>, status: &mut RolloutStatus, contents: &BTre
     // The index of `live` is a lower bound, so it may hold a later change, which a failure would then not undo. That change
     // causes another reconcile.
     let publications = &observed.publications;
-    if publications.iter().any(|found| found.index > observed.live.index) {
+    if observed.unreadable.is_some() || publications.iter().any(|found| found.index > observed.live.index) {
         return;
     }
     let (live, index) = (digest(&observed.live), revision(observed.live.index));

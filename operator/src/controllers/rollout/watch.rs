@@ -115,8 +115,7 @@ impl Planner<'_> {
             let since = time(progress.healthy_since.as_ref()).map(|since| since.max(self.published_at(suspect)));
             since.is_none_or(|since| published.duration_since(since) < duration(DEFAULT_SOAK))
         };
-        let is_stopped = progress.failure.is_some() || progress.blocked.is_some();
-        if is_stopped || !suspects.next_back().is_some_and(is_unproven) {
+        if progress.failure.is_some() || !suspects.next_back().is_some_and(is_unproven) {
             (progress.suspects_after, progress.started_at) = (progress.revision, Some(published.to_string()));
             (progress.failure, progress.change_blamed, progress.checks) = (None, false, Vec::new());
             for (known, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
@@ -140,7 +139,9 @@ impl Planner<'_> {
             let is_failing = pod.state == PodState::LostReadiness || health::is_failing(pod, published);
             (is_older && is_failing) || (had_crashed && pod.state == PodState::Crashing)
         });
-        known.was_healthy = health::is_settled(workload) && !was_failing;
+        // A rollout or Reloader may have restarted it for this very publish.
+        let was_settled = known.was_healthy && known.template.as_ref() == Some(&workload.template);
+        known.was_healthy = (was_settled || health::is_settled(workload)) && !was_failing;
         if known.template.is_none() || self.facts.now.duration_since(published) < PROMPT {
             known.template = Some(workload.template.clone());
         }
@@ -163,6 +164,7 @@ impl Planner<'_> {
         (progress.started_at, progress.healthy_since, progress.checks) = (None, None, Vec::new());
         for (known, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
             health::record_idle(known, workload.as_ref().copied());
+            known.was_healthy = workload.as_ref().is_ok_and(|workload| health::is_settled(workload));
             known.template = workload.as_ref().ok().map(|workload| workload.template.clone());
         }
     }
@@ -200,11 +202,16 @@ impl Planner<'_> {
         let is_new = |it: &blame::Failure| progress.failure.is_none() || it.other_cause.is_none();
         if let Some(failure) = failure.filter(|it| !progress.change_blamed && is_new(it)) {
             let baking = self.baking(progress);
-            let suspects = baking
+            let (suspects, earlier): (Vec<_>, Vec<_>) = baking
                 .changes()
-                .filter(|it| revision(it.index) > progress.suspects_after);
+                .partition(|it| revision(it.index) > progress.suspects_after);
+            let has_failed = |it: &&Publication| !it.is_replaced && progress.failed.contains(&revision(it.index));
+            let excuse = failure
+                .other_cause
+                .or(earlier.iter().any(has_failed).then_some(blame::FAILED_BEFORE));
             let cause = format!("watch failed: {}", failure.why);
-            let (message, undos) = blame::verdict(cause, failure.other_cause, suspects, self.observed.path);
+            let (message, undos) = blame::verdict(cause, excuse, suspects.iter().copied(), self.observed.path);
+            remember(&mut progress.failed, suspects.into_iter().filter(|_| excuse.is_none()));
             (progress.failure, progress.pending_undos) = (Some(message), undos);
             progress.change_blamed = failure.other_cause.is_none();
         }

@@ -1,6 +1,6 @@
 //! What metrics must do to pass a stage, to fail it, and to block it.
 
-use super::simulation::{DEADLINE, OWN, Prometheus, SOAK, World};
+use super::simulation::{DEADLINE, OWN, Prometheus, SOAK, World, seconds};
 use super::workloads::ERRORS;
 use super::{stage, world};
 
@@ -68,4 +68,37 @@ fn time_in_which_no_check_ran_is_no_soak() {
     world.until(|world| stage(world, 0).soaking_since.is_some());
     (0..100).for_each(|_| world.tick());
     assert!(world.until(|world| stage(world, 0).restart.is_none()) >= SOAK);
+}
+
+#[test]
+fn a_change_that_follows_a_failed_one_waits_until_the_checks_can_judge_it() {
+    for (is_undone, value) in [(true, "large"), (true, ERRORS), (false, "large")] {
+        let mut world = world().with_checks();
+        world.is_window_over = !is_undone;
+        world.publish(OWN, "colour", ERRORS);
+        world.run(5);
+        let next = world.publish(OWN, "size", value);
+        world.run(400);
+        assert_eq!(world.undone.contains_key(&next), value == ERRORS);
+        assert!(!world.values("shop-canary").values().any(|value| value == ERRORS));
+        world.assert_says(if is_undone { "Delivered" } else { "RolloutFailed" }, "");
+    }
+}
+
+#[test]
+fn a_check_that_keeps_losing_its_data_blocks_without_flapping() {
+    let mut world = world().with_checks();
+    world.stages[0].soak = seconds(120);
+    world.stages[0].deadline = seconds(600);
+    world.publish(OWN, "colour", "red");
+    for round in 0..6 {
+        for state in [Prometheus::Empty, Prometheus::Up] {
+            world.prometheus = state;
+            world.run(40);
+            if round >= 3 {
+                world.assert_says("RolloutBlocked", "keeps breaching or losing its data");
+            }
+        }
+    }
+    world.until(World::is_delivered);
 }

@@ -5,8 +5,9 @@ use confman_crds::WorkloadKind::Deployment;
 use kube::ResourceExt as _;
 
 use super::simulation::{BAKE, DEADLINE, OWN, SOAK, World};
-use super::workloads::{BAD, FLAPS, HANGS, LATE, Obstacle, SLOW};
+use super::workloads::{BAD, FLAPS, HANGS, LATE, Obstacle, SLOW, at};
 use super::{LIFETIMES, stage, world};
+use crate::controllers::rollout::facts::PodState;
 
 #[test]
 fn a_missed_deadline_undoes_but_time_without_the_operator_does_not_count() {
@@ -269,4 +270,20 @@ fn a_bad_image_during_the_bake_neither_undoes_nor_restores() {
     world.workloads[1].is_broken = false;
     world.until(World::is_delivered);
     assert_eq!((world.restarts(), world.undone()), ([1, 1], Vec::new()));
+}
+
+#[test]
+fn pods_that_exceed_their_storage_limit_three_times_fail_the_stage() {
+    let mut world = world();
+    let change = world.publish(OWN, "colour", "red");
+    for _ in 0..3 {
+        world.until(|world| stage(world, 0).soaking_since.is_some());
+        let canary = &mut world.workloads[0];
+        let mut pod = canary.observed(world.now).pods.expect("pods").remove(0);
+        (pod.state, pod.why, pod.changed) = (PodState::Evicted, "it was evicted".to_owned(), at(world.now));
+        canary.spec.evicted.push(pod);
+        canary.pods.remove(0);
+        world.run(2);
+    }
+    assert!(world.undone[&change].ends_with("it was evicted"), "{:?}", world.undone);
 }

@@ -4,7 +4,7 @@ use confman_api::ids::Period;
 use confman_crds::WorkloadKind::{Deployment, StatefulSet};
 
 use super::simulation::{BAKE, DEADLINE, OWN, PARENT, SECRET, SOAK, World};
-use super::workloads::{BAD, BAD_IN_MAIN};
+use super::workloads::{BAD, BAD_IN_MAIN, LATE, SLOW};
 use super::{LIFETIMES, stage, world};
 use crate::controllers::rollout::facts::{Step, Workload, revision};
 
@@ -249,7 +249,9 @@ fn only_stateful_set_pods_with_abandoned_content_are_deleted_and_one_at_a_time()
     assert_eq!(deletions(&world), 0, "the old pod has content that passed");
     world.workloads[1].is_broken = false;
     world.until(|world| stage(world, 1).soaking_since.is_some());
-    world.workloads[1].is_broken = true;
+    for pod in &mut world.workloads[1].pods {
+        pod.unready_until = i64::MAX;
+    }
     restart_main(&mut world, "white", 3);
     assert_eq!(deletions(&world), 1);
 }
@@ -349,4 +351,43 @@ fn a_status_of_release_0_2_continues_and_a_finished_one_does_not_bake() {
             "after {seconds} s"
         );
     }
+}
+
+#[test]
+fn bad_content_without_a_publication_undoes_no_later_change_and_never_skips_the_soak() {
+    let mut world = world();
+    world.publish(OWN, SECRET, "moves the log on");
+    world.overrides.insert("level".to_owned(), SLOW.to_owned());
+    world.run(100);
+    let later = world.publish(OWN, "colour", "red");
+    world.run(100);
+    world.assert_says("RolloutFailed", "an earlier change has failed here");
+    world.undo(later);
+    world.run(100);
+    world.assert_says("RolloutFailed", "crash-looping");
+    assert!(!world.values("shop-canary").contains_key("level"));
+    assert_eq!((world.restarts()[1], world.undone()), (0, Vec::new()));
+}
+
+#[test]
+fn a_change_is_still_watched_while_a_later_one_cannot_be_rendered() {
+    let mut world = world();
+    let bad = world.publish(OWN, "colour", SLOW);
+    world.run(3);
+    world.publish(OWN, "size", "huge");
+    world.is_too_large = true;
+    world.until(|world| world.undone() == [bad]);
+    assert_eq!(world.values("shop-canary")["colour"], "blue");
+}
+
+#[test]
+fn a_stage_whose_replaced_change_crashes_returns_and_does_not_fail_the_fix() {
+    let mut world = world();
+    world.publish(OWN, "colour", LATE);
+    world.until(|world| world.said().starts_with("Baking"));
+    world.stages[0].soak = Period::from_secs(300);
+    world.publish(OWN, "colour", "green");
+    world.until(|world| world.values("shop")["colour"] == "blue");
+    world.until(World::is_delivered);
+    assert!(world.undone.is_empty());
 }

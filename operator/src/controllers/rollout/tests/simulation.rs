@@ -57,7 +57,11 @@ pub(super) struct World {
     pub(super) watch: Option<(WatchSettings, WatchProgress)>,
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
     pub(super) workloads: [Fake; 2],
-    /// Whether they exist.
+    /// Content that has no publication, such as a key that a parent has made final.
+    pub(super) overrides: Values,
+    /// Whether the nodes refuse to render what is published.
+    pub(super) is_too_large: bool,
+    /// Whether the workloads exist.
     pub(super) is_installed: bool,
     pub(super) prometheus: Prometheus,
     /// For each second, whether each workload's error rate was high.
@@ -93,6 +97,8 @@ impl World {
             status: None,
             watch: None,
             config_maps: BTreeMap::new(),
+            overrides: Values::new(),
+            is_too_large: false,
             is_installed: true,
             prometheus: Prometheus::Up,
             errors: Vec::new(),
@@ -198,9 +204,10 @@ impl World {
     pub(super) fn live(&self) -> Files {
         let newest: BTreeMap<_, _> = self.log.iter().map(|entry| (entry.key, entry.value)).collect();
         let projected = newest.into_iter().filter(|(key, _)| *key != SECRET);
+        let values = projected.filter_map(|(key, value)| Some((key.to_owned(), value?.to_owned())));
         Files {
             index: self.log.last().map_or(0, |last| last.publication.index),
-            data: Values::from_iter(projected.filter_map(|(key, value)| Some((key.to_owned(), value?.to_owned())))),
+            data: values.chain(self.overrides.clone()).collect(),
             ..Files::default()
         }
     }
@@ -264,6 +271,7 @@ impl World {
             stages: &self.stages,
             bake: self.bake,
             live: self.live(),
+            unreadable: self.is_too_large.then(|| ("TooLarge", "over 1 MiB".to_owned())),
             stored: self.status.clone(),
             publications: self.publications(self.status.as_ref().map_or(i64::MAX, good_revision)),
             config_maps: self.config_maps.clone(),

@@ -95,3 +95,31 @@ fn a_failure_without_auto_undo_stays_until_the_change_is_replaced() {
     world.until(|world| world.said_of(fix).starts_with("Delivered"));
     assert!(world.said_of(bad).starts_with("Replaced") && world.undone.is_empty());
 }
+
+#[test]
+fn a_workload_that_is_restarted_for_the_publish_still_undoes_it() {
+    let mut world = World::watching();
+    let change = world.publish(OWN, "colour", ERRORS);
+    (world.workloads[0].spec.restart, world.workloads[0].spec.is_observed) = (Some("2-a".to_owned()), false);
+    world.until(|world| world.undone() == [change]);
+}
+
+#[test]
+fn a_later_change_neither_hides_an_unproven_one_nor_is_undone_for_a_failed_one() {
+    let mut world = World::watching();
+    world.prometheus = Prometheus::Down;
+    let first = world.publish(OWN, "colour", ERRORS);
+    world.run(200);
+    world.publish(OWN, "size", "large");
+    world.run(5);
+    world.prometheus = Prometheus::Up;
+    world.until(|world| world.undone.contains_key(&first));
+    for delay in 0..24 {
+        let mut world = World::watching();
+        world.publish_for_good("colour", FLAPS);
+        world.run(60 + delay);
+        world.publish(OWN, "size", "large");
+        world.run(100);
+        assert!(world.undone.is_empty(), "after {delay} s");
+    }
+}
