@@ -123,7 +123,7 @@ pub(super) fn terminating_pod(case: &Case<'_>) -> anyhow::Result<String> {
     case.deploy(&application)?;
     let pod = format!("{}-0", case.canary);
     expect_block(case, &[&pod, "terminating"], || {
-        case.kubectl(&["delete", "pod", &pod, "--grace-period=1", "--wait=false"])
+        case.kubectl(&["delete", "pod", &pod, "--grace-period=0", "--force"])
             .map(drop)
     })
 }
