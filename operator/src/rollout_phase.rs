@@ -61,7 +61,9 @@ pub(crate) fn rollout_failures(rollout: &RolloutStatus) -> Vec<String> {
 pub(crate) fn rollout_blockers(rollout: &RolloutStatus) -> Vec<String> {
     let of_stage = |stage: &StageStatus| {
         let check = stage.blocked.as_ref().map(|why| format!("stage {}: {why}", stage.name));
-        Vec::from_iter(in_state(&stage.workloads, DeliveryState::Waiting).chain(check))
+        in_state(&stage.workloads, DeliveryState::Waiting)
+            .chain(check)
+            .collect::<Vec<_>>()
     };
     reached(rollout).flat_map(of_stage).collect()
 }

@@ -51,7 +51,7 @@ pub struct ChangeSetBody {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
     pub undo_window: Option<Period>,
-    /// Lets the operator undo it within that window if its rollout fails.
+    /// Lets the operator undo it within that window if its rollout or watch fails.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
     /// Once approved, it is published at this time.

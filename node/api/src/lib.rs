@@ -39,8 +39,8 @@ pub mod yaml;
 
 // What operator and admission share with the state machine: one canonical form, one message that is signed.
 pub use confman_core::{
-    access, base64_bytes, canonical_json, digest, ids, login, loosening, namespace, principal, safeguards, schema_text, stamp,
-    text, value, warning,
+    access, base64_bytes, canonical_json, digest, ids, login, loosening, namespace, principal, safeguards, schema_text,
+    stamp, text, value, warning,
 };
 // Every program tells errors in the same way.
 pub use confman_core::causes;

@@ -105,7 +105,7 @@ pub struct PublishRequestView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "1h")]
     pub undo_window: Option<Period>,
-    /// Whether the operator may undo it if its rollout fails. Part of the digest.
+    /// Whether the operator may undo it if its rollout or watch fails. Part of the digest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
     /// It is not published before this time. Part of the digest.
@@ -433,7 +433,7 @@ pub struct OpenRequestBody {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
     pub undo_window: Option<Period>,
-    /// Lets the operator undo it within that window if its rollout fails.
+    /// Lets the operator undo it within that window if its rollout or watch fails.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
     /// Once approved, it is published at this time.

@@ -20,6 +20,8 @@ pub const SAFEGUARDS_LABEL: &str = "confman.io/safeguards";
 pub const MAX_SAFEGUARDS_BYTES: usize = 128 * 1024;
 /// The shortest default soak. Slow liveness probes lengthen it.
 pub const DEFAULT_SOAK: Period = Period::from_secs(120);
+/// What the default soak is taken to be at most. The nodes do not know the probes.
+const LONG_DEFAULT_SOAK: Period = Period::from_secs(600);
 /// How long a pod may stay unready by default.
 pub const DEFAULT_DEADLINE: Period = Period::from_secs(600);
 /// How long a change is watched by default once every pod has it.
@@ -219,7 +221,12 @@ impl RolloutRules {
                 found.push(Loosening::said(format!("{stage} moves from ConfigMap {from} to {to}")));
             }
             let soak = format!("soak of {stage}");
-            found.extend(shortened(&soak, before.soak, after.soak, DEFAULT_SOAK));
+            found.extend(match (before.soak, after.soak) {
+                (None, Some(to)) if to < LONG_DEFAULT_SOAK => {
+                    Some(Loosening::said(format!("{soak} goes from its default to {to}")))
+                }
+                (before, after) => shortened(&soak, before, after, DEFAULT_SOAK),
+            });
             found.extend(before.health.weakened_by(&after.health, &stage));
         }
         if !positions.is_sorted() {
@@ -364,5 +371,20 @@ mod tests {
         let deadline = |period: &str| loosenings(|json| json["watch"]["health"]["deadline"] = json!(period));
         assert_eq!(deadline("1h"), "deadline of the watch goes from 10m to 1h");
         assert_eq!(deadline("1m"), "");
+    }
+
+    #[test]
+    fn a_fixed_soak_may_be_shorter_than_the_default_of_slow_probes() {
+        let with = |soak: Value| {
+            let mut json = example();
+            json["rollouts"]["shop"]["stages"][0]["soak"] = soak;
+            Safeguards::parse(&json.to_string()).expect("safeguards")
+        };
+        let weakened = |soak: &str| Loosening::in_a_line(&with(Value::Null).weakened_by(&with(json!(soak))));
+        assert_eq!(
+            weakened("2m"),
+            "soak of stage canary of shop goes from its default to 2m"
+        );
+        assert_eq!(weakened("10m"), "");
     }
 }

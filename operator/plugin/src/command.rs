@@ -130,7 +130,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::History(args) => history::run(&connection()?, &args).await,
         Command::Rollback(args) => rollback::run(&connection()?, &args).await,
         Command::Revert(args) => Box::pin(restore::revert(&connection()?, &args)).await,
-        Command::Restore(args) => restore::restore(&connection()?, &args).await,
+        Command::Restore(args) => Box::pin(restore::restore(&connection()?, &args)).await,
         Command::Audit(args) => audit::run(&connection()?, &args).await,
         Command::Explain(args) => explain::run(&connection()?, &args).await,
         Command::Watch(args) => watch::run(&connection()?, &args).await,

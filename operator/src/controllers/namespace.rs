@@ -78,7 +78,7 @@ fn declared_in(object: &ConfigNamespace) -> Option<&str> {
 
 async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
     let uid = object.uid().unwrap_or_default();
-    let work = reconcile_one(&object, &context);
+    let work = Box::pin(reconcile_one(&object, &context));
     let result = context.look((Kind::ConfigNamespace, object.as_ref()), work).await;
     if let Err(error) = &result {
         context.tell_failure(object.as_ref(), error).await;

@@ -132,7 +132,7 @@ impl DeliveryReason {
     }
 
     /// Whether it makes its object `Stalled`. A crash loop after the bake does not: failing the sync of the configuration
-    /// would keep GitOps tools from deploying the fix.
+    /// would keep Argo CD and Flux from deploying the fix.
     pub(crate) fn needs_attention(self) -> bool {
         matches!(self, Self::RolloutBlocked | Self::RolloutFailed)
     }

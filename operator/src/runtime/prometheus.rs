@@ -63,7 +63,7 @@ impl Clients {
         {
             return Ok(client.clone());
         }
-        let build = async {
+        let connect = async {
             let secrets = Api::<Secret>::namespaced(kubernetes.clone(), &cluster.namespace().unwrap_or_default());
             let secret = match &settings.secret_ref {
                 Some(secret) => secrets.get(&secret.name).await.context("read its Secret")?,
@@ -74,9 +74,9 @@ impl Clients {
             anyhow::ensure!(is_used, "its Secret has neither token nor ca.crt");
             Client::new(&settings.url, token, ca)
         };
-        let built = build.await;
+        let connected = connect.await;
         let mut client =
-            built.map_err(|error| format!("spec.prometheus of ConfmanCluster {name}: {}", with_causes(&*error)))?;
+            connected.map_err(|error| format!("spec.prometheus of ConfmanCluster {name}: {}", with_causes(&*error)))?;
         if let Some((_, _, earlier)) = cached {
             client.slots = earlier.slots;
         }

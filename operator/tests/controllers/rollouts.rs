@@ -302,9 +302,7 @@ async fn a_denied_config_map_blocks_the_rollout_until_it_is_allowed() {
     .await;
     let (quotas, full) = (world.api::<ResourceQuota>(), json!({"count/configmaps": "1"}));
     let quota = json!({"metadata": {"name": "full"}, "spec": {"hard": full}});
-    quotas
-        .must_create(quota)
-        .await;
+    quotas.must_create(quota).await;
     let used = json!({"status": {"hard": full, "used": full}});
     quotas.merge_status("full", &used).await.expect("it is written");
     world.publish("first", "v1").await;

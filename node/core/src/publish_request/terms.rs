@@ -15,7 +15,7 @@ pub struct Terms {
     /// How long after publication one person may undo it. In a spec, none is the namespace's default and zero opts out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub undo_window: Option<Period>,
-    /// Whether the operator may undo it when its rollout fails.
+    /// Whether the operator may undo it when its rollout or watch fails.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub auto_undo: bool,
     /// It is not published before this time.

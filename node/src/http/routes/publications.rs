@@ -40,7 +40,9 @@ pub(in crate::http) async fn list(app: &App, call: &Call) -> Result<Response<Bod
     let keys_of = keys_of.map_err(|_| bad_parameter("keysOf", "must be the ID of a publish request"))?;
     app.caught_up().await?;
     let state = app.reader.state();
-    let watch = state.namespace(&namespace).and_then(|found| Safeguards::of(&found.settings).watch);
+    let watch = state
+        .namespace(&namespace)
+        .and_then(|found| Safeguards::of(&found.settings).watch);
     if watch.is_none() {
         check_projected(state, &namespace)?;
     }

@@ -217,9 +217,10 @@ impl Findings {
             let found = workloads.iter().filter(move |(_, workload)| workload.state == state);
             found.map(|(_, workload)| describe(workload))
         };
-        let (unready, waiting_for, watching) = match watched == Reason::Baking {
-            true => (watched, "waiting for ", "baking in "),
-            false => (Reason::RollingOut, "restarting ", "soaking in "),
+        let (unready, waiting_for, watching) = if watched == Reason::Baking {
+            (watched, "waiting for ", "baking in ")
+        } else {
+            (Reason::RollingOut, "restarting ", "soaking in ")
         };
         self.add(unready, waiting_for, in_state(State::RollingOut));
         self.add(watched, watching, in_state(State::Soaking));

@@ -40,7 +40,7 @@ pub(super) fn of_rollout(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Happen
     let action = format!("Roll out revision {revision} of {name}");
     match (phase(old), phase(new)) {
         (Phase::Running, Phase::Blocked) => {
-            events.push(event("RolloutBlocked", action, rollout_blockers(new).join("; ")))
+            events.push(event("RolloutBlocked", action, rollout_blockers(new).join("; ")));
         }
         (Phase::Running, Phase::Complete) => {
             let note = format!("all stages of {name} run revision {revision}");

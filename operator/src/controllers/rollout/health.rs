@@ -26,7 +26,7 @@ pub(super) const SOAK_POLL: Duration = Duration::from_secs(5);
 /// How long a failure must be gone before it is cleared: a crash-looping pod is ready now and then.
 pub(super) const RECOVERY: Period = Period::from_secs(60);
 
-/// Stands for each workload while none of them exists: GitOps tools install an application only once its configuration is
+/// Stands for each workload while none of them exists: Argo CD and Flux install an application only once its configuration is
 /// healthy.
 pub(super) static NOT_INSTALLED: LazyLock<Workload> = LazyLock::new(|| Workload {
     is_observed: true,

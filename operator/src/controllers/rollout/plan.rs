@@ -49,7 +49,11 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
         status.blocked = blocking.map(|(_, message)| message.clone());
         status.problem = troubles.first().map(|(reason, _)| ProjectionProblem {
             reason: (*reason).to_owned(),
-            message: Vec::from_iter(troubles.iter().map(|(_, message)| message.as_str())).join("; "),
+            message: troubles
+                .iter()
+                .map(|(_, message)| message.as_str())
+                .collect::<Vec<_>>()
+                .join("; "),
         });
     }
     actions.steps.splice(..0, writes);

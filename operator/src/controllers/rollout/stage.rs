@@ -185,7 +185,9 @@ impl Planner<'_> {
         let is_rollout_over = self.target.digest == self.target.last_good.digest;
         if is_rollout_over || mode != Mode::Idle {
             for (name, workload) in self.spec.workloads.iter().zip(&self.workloads) {
-                workload.iter().for_each(|workload| actions.need_pods(name, workload));
+                if let Ok(workload) = workload {
+                    actions.need_pods(name, workload);
+                }
             }
         }
         match mode {

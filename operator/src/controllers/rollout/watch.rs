@@ -44,7 +44,10 @@ pub(super) fn adopted(cluster_id: &str, revision: i64) -> WatchProgress {
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Actions) {
     let (mut progress, mut actions) = (observed.stored.clone(), Actions::default());
     let names = &observed.settings.workloads;
-    progress.workloads = Vec::from_iter(names.iter().map(|name| health::status_of(&progress.workloads, name)));
+    progress.workloads = names
+        .iter()
+        .map(|name| health::status_of(&progress.workloads, name))
+        .collect();
     let mut workloads = Vec::new();
     for (index, name) in names.iter().enumerate() {
         workloads.push(match facts.workloads.get(name) {

@@ -62,7 +62,7 @@ impl Run {
             2 => self.world.workloads[workload].spec.desired = self.random.random_range(1..4),
             3 => {
                 self.world.prometheus =
-                    self.pick(&[Prometheus::Up, Prometheus::Up, Prometheus::Down, Prometheus::Empty])
+                    self.pick(&[Prometheus::Up, Prometheus::Up, Prometheus::Down, Prometheus::Empty]);
             }
             4 => {
                 let obstacles = [None, None, Some(Obstacle::Quota), Some(Obstacle::NoNode)];
@@ -171,7 +171,9 @@ fn no_undo_without_evidence_and_no_pass_without_an_unbroken_soak() {
                 4 => {
                     let until = run.world.now + 3;
                     let pod = run.world.workloads[run.random.random_range(0..2)].pods.first_mut();
-                    pod.into_iter().for_each(|pod| pod.unready_until = until);
+                    if let Some(pod) = pod {
+                        pod.unready_until = until;
+                    }
                 }
                 _ => run.disturb(),
             }
