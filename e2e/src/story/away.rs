@@ -20,7 +20,11 @@ pub(super) fn remove_and_install_again(stage: &mut Stage<'_>) -> anyhow::Result<
     let was_stopped = stage.kubernetes.without_api_server(stage.console, OUTAGE)?;
     let kept = ["get", "confmanclusters,confignamespaces,publishrequests"];
     stage.admin(&kept)?;
-    install_operator(stage)?;
+    if install_operator(stage).is_err() {
+        // After an outage, kube-proxy may take longer to reconnect than `helm test` waits for admission's Service.
+        stage.admin(&["-n", SYSTEM, "logs", "confman-check"])?;
+        install_operator(stage)?;
+    }
     let reads = counted(stage)?.answered_since(before)?;
     let whose = if was_stopped {
         ""

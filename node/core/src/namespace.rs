@@ -13,7 +13,7 @@ use crate::cluster_version::EFFECTIVE_VIEWS;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
-use crate::safeguards::Safeguards;
+use crate::safeguards::{SAFEGUARDS_LABEL, Safeguards};
 use crate::webhook::WebhookTarget;
 
 pub use self::freeze::Freeze;
@@ -373,6 +373,12 @@ impl NamespaceSettings {
         self.governance.cluster_version()
     }
 
+    /// The rollouts and the watch in their label; empty without one.
+    pub fn safeguards(&self) -> Safeguards {
+        let label = self.labels.get(SAFEGUARDS_LABEL);
+        label.and_then(|text| Safeguards::parse(text).ok()).unwrap_or_default()
+    }
+
     /// Settings of these governance fields and nothing else.
     pub fn governed(governance: Governance) -> Self {
         Self {
@@ -456,7 +462,7 @@ pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Optio
         governance.schema = None;
     }
     Digest::of_canonical(&Stamped {
-        safeguards: Some(Safeguards::of(settings)).filter(Safeguards::is_bound_by_stamp),
+        safeguards: Some(settings.safeguards()).filter(Safeguards::is_bound_by_stamp),
         governance,
         inline_schema,
         webhooks: &settings.webhooks,

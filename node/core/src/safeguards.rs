@@ -10,7 +10,6 @@ use serde_json::Number;
 
 use crate::ids::Period;
 use crate::loosening::Loosening;
-use crate::namespace::NamespaceSettings;
 
 /// The cluster version from which the nodes record and govern them.
 pub const GOVERNED_SAFEGUARDS: u16 = 3;
@@ -138,12 +137,6 @@ impl Threshold {
 }
 
 impl Safeguards {
-    /// Those in the label of `settings`; empty without one.
-    pub fn of(settings: &NamespaceSettings) -> Self {
-        let label = settings.labels.get(SAFEGUARDS_LABEL);
-        label.and_then(|text| Self::parse(text).ok()).unwrap_or_default()
-    }
-
     pub(crate) fn parse(text: &str) -> serde_json::Result<Self> {
         serde_json::from_str(text)
     }

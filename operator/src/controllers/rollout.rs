@@ -54,6 +54,8 @@ use crate::telemetry::metrics::Kind;
 const CONCURRENCY: u16 = 16;
 /// Time between two polls of workloads in which no change is watched.
 const IDLE_POLL: Duration = Duration::from_mins(2);
+/// Bounds the rate of reconciles even if a plan makes no progress, as when an outdated CRD drops fields of the status.
+const MIN_DELAY: Duration = Duration::from_millis(250);
 /// The delay after an error. It does not grow: a bad change may be running meanwhile.
 const RETRY: Duration = Duration::from_secs(3);
 
@@ -95,7 +97,7 @@ async fn reconcile(seen: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<
     context
         .metrics
         .reconciled(Kind::Rollout, result.is_ok(), began.elapsed());
-    result.map(Action::requeue)
+    result.map(|delay| Action::requeue(delay.max(MIN_DELAY)))
 }
 
 /// Gives the delay until the next reconcile.

@@ -85,7 +85,15 @@ fn least(schema: &Value, name: &str) -> Value {
         Some("object") => {
             let required = names(&schema["required"]);
             let fields = required.map(|name| (name.to_owned(), least(&schema["properties"][name], name)));
-            Value::Object(fields.collect())
+            let mut object = Value::Object(fields.collect());
+            // A check needs one of two fields, and so does a watch.
+            let optional = &schema["properties"];
+            if optional["max"].is_object() {
+                object["max"] = json!(1);
+            } else if optional["checks"].is_object() && object["workloads"].is_null() {
+                object["workloads"] = json!([least(&optional["workloads"]["items"], "")]);
+            }
+            object
         }
         Some("array") => {
             let fewest = 0..schema["minItems"].as_u64().unwrap_or(0);

@@ -7,6 +7,7 @@ use confman_operator_testing::api::{ApiExt as _, has};
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::events::v1::Event;
 use kube::ResourceExt as _;
+use serde_json::json;
 
 use crate::world::{World, steps};
 
@@ -137,4 +138,24 @@ async fn a_request_waits_for_its_namespace() {
     );
     world.create_namespace("later", "/teams/later", "platform").await;
     world.wait_state("early", "PendingReview").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lower_undo_limit_and_the_start_of_a_freeze_reach_requests_without_a_resync() {
+    let world = World::bootstrapped(1, json!({})).await;
+    world
+        .declare_payments(json!({"workflow": {"defaultUndoWindow": "1h"}}))
+        .await;
+    world.publish("published", "v1").await;
+    world.pending("open", "v2").await;
+    let undo_until = |request: &PublishRequest| request.status.as_ref().and_then(|status| status.undo_until.clone());
+    let before = undo_until(&world.request("published").await);
+    let from = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(5);
+    let edit = json!({"workflow": {"maxUndoWindow": "30m"}, "freeze": {"from": format!("{from:.0}")}});
+    world.change_namespace("payments", "platform", edit).await;
+    let api = world.api::<PublishRequest>();
+    let is_shorter = |request: &PublishRequest| undo_until(request).is_some() && undo_until(request) < before;
+    api.wait("published", "its undo window ends earlier", is_shorter).await;
+    let is_frozen = |request: &PublishRequest| json!(request.status)["conditions"].to_string().contains("is frozen");
+    api.wait("open", "it names the freeze", is_frozen).await;
 }

@@ -41,7 +41,7 @@ fn declaration(world: &World, by: &str, safeguards: Option<&Value>) -> DeclareNa
 }
 
 fn in_force(world: &World) -> Safeguards {
-    Safeguards::of(&world.namespace("/payments").expect("it exists").settings)
+    world.namespace("/payments").expect("it exists").settings.safeguards()
 }
 
 #[test]

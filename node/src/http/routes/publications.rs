@@ -13,7 +13,6 @@ use confman_api::publish_request::ObjectView;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::publish_request::PublishRequest;
-use confman_core::safeguards::Safeguards;
 use confman_core::state::StateView as _;
 use confman_schema::Holding;
 use confman_store::{ReadError, SnapshotView};
@@ -42,7 +41,7 @@ pub(in crate::http) async fn list(app: &App, call: &Call) -> Result<Response<Bod
     let state = app.reader.state();
     let watch = state
         .namespace(&namespace)
-        .and_then(|found| Safeguards::of(&found.settings).watch);
+        .and_then(|found| found.settings.safeguards().watch);
     if watch.is_none() {
         check_projected(state, &namespace)?;
     }

@@ -3,7 +3,6 @@
 use confman_api::client::CourierClient;
 use confman_api::projection::{NamespaceStanding, PendingGovernance};
 use confman_api::publish_request::PublishRequestView;
-use confman_api::safeguards::Safeguards;
 use confman_crds::{DELIVERED, RefusedReview};
 use confman_translate as translate;
 use confman_translate::terms::FROZEN;
@@ -160,9 +159,7 @@ fn has_accepted_safeguards(observed: &Observed) -> bool {
         return false;
     };
     let in_force = namespaces.iter().find(|known| known.path.as_str() == spec.path);
-    let in_force = in_force
-        .map(|known| Safeguards::of(&known.settings))
-        .unwrap_or_default();
+    let in_force = in_force.map(|known| known.settings.safeguards()).unwrap_or_default();
     let Ok(wanted) = translate::rollout::safeguards(&spec.projections, spec.watch.as_ref()) else {
         return false;
     };

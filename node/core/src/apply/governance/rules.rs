@@ -121,7 +121,7 @@ fn governs_safeguards<V: StateView>(context: &Context<'_, V>) -> bool {
 /// The safeguards in `settings`. Before they were governed, their label meant nothing.
 pub(crate) fn safeguards<V: StateView>(context: &Context<'_, V>, settings: &NamespaceSettings) -> Safeguards {
     if governs_safeguards(context) {
-        Safeguards::of(settings)
+        settings.safeguards()
     } else {
         Safeguards::default()
     }

@@ -7,7 +7,6 @@ use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriti
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::SOAK_LABEL;
 use confman_core::publish_request::PublishRequest;
-use confman_core::safeguards::Safeguards;
 use confman_core::state::StateView as _;
 use confman_core::verdict::Reach;
 use confman_core::warning::Warning;
@@ -187,7 +186,7 @@ impl Judge {
 fn ineffective_auto_undo(request: &PublishRequest, effect: &Effect, is_projected: bool) -> Option<Warning> {
     let window = request.terms.undo_window.filter(|_| request.terms.auto_undo)?;
     let (key, namespace) = (request.effective_changes().next()?.key, effect.own().lineage().first()?);
-    let (safeguards, path) = (Safeguards::of(&namespace.settings), &namespace.path);
+    let (safeguards, path) = (namespace.settings.safeguards(), &namespace.path);
     // The operator enforces them only while an object manages the namespace.
     let is_managed = namespace.claim.is_some();
     let has_rollout = is_managed && namespace.settings.labels.contains_key(SOAK_LABEL);
