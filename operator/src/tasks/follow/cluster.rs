@@ -99,20 +99,27 @@ impl Stream<'_> {
                         told += usize::from(self.tell(&change).await);
                     }
                 }
-                // What happened before may have been missed.
-                Ok(Ok(Watched::Ready(_) | Watched::Reset(_))) => {
-                    let all = self
-                        .context
-                        .known
-                        .namespaces
-                        .state_filter(|object| self.is_in_cluster(object));
-                    self.bells.for_namespaces(&all);
-                    self.ring_sets(&all);
-                }
+                Ok(Ok(Watched::Ready(_) | Watched::Reset(_))) => self.trigger_all(),
                 Ok(Err(error)) => return Err(error),
                 Err(_) if changes.is_empty() => return Ok(()),
                 Err(_) => {}
             }
+        }
+    }
+
+    /// Reconciles every object that a change from before the stream opened may have affected.
+    fn trigger_all(&self) {
+        let known = &self.context.known;
+        let namespaces = known.namespaces.state_filter(|object| self.is_in_cluster(object));
+        self.bells.for_namespaces(&namespaces);
+        self.ring_sets(&namespaces);
+        let now = jiff::Timestamp::now();
+        let can_change = |request: &RequestSummary| {
+            (!request.is_final() || request.is_undoable(now)) && self.is_for(request, |_| true)
+        };
+        for request in known.requests.state_filter(can_change) {
+            let reference = ObjectRef::from_obj(request.as_ref());
+            let _ = self.bells.requests.unbounded_send(reference);
         }
     }
 
