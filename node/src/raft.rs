@@ -32,7 +32,6 @@ use confman_store::{StateMachine, TypeConfig};
 
 /// Generated clients and servers of the peers' service.
 #[allow(
-    missing_docs,
     clippy::all,
     clippy::pedantic,
     clippy::allow_attributes_without_reason,

@@ -180,7 +180,9 @@ impl Secrets {
             .map_err(|_| SecretError::Damaged)?;
         let envelope = [nonce.as_slice(), &sealed].concat();
         let digest = keyed_digest(key, &value);
-        value.sealed(envelope, name, digest).map_err(|_| SecretError::Damaged)
+        value
+            .with_envelope(envelope, name, digest)
+            .map_err(|_| SecretError::Damaged)
     }
 
     /// `value` with a digest under the current key, for keys that are sensitive and not encrypted.
@@ -191,7 +193,7 @@ impl Secrets {
         let keys = self.keys()?;
         let (name, key) = keys.current()?;
         let digest = keyed_digest(key, &value);
-        value.keyed(name, digest).map_err(|_| SecretError::Damaged)
+        value.with_keyed_digest(name, digest).map_err(|_| SecretError::Damaged)
     }
 
     /// The plain value; one that is not sealed as it is.

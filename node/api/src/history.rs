@@ -146,7 +146,9 @@ mod tests {
             is_sensitive: true,
             ..version(Some(secret.clone()))
         };
-        let keyed = secret.keyed("k1", Digest::of(b"keyed")).expect("not protected yet");
+        let keyed = secret
+            .with_keyed_digest("k1", Digest::of(b"keyed"))
+            .expect("not protected yet");
         for hidden in [sensitive, version(Some(keyed))] {
             let view = VersionView::of(hidden, true);
             let text = serde_json::to_string(&view).expect("a view serialises");

@@ -1,5 +1,8 @@
 //! The HTTP contract of a Confman node: routes, bodies, problems, limits, and (feature `client`) a typed client.
 
+#[doc(hidden)]
+#[rustfmt::skip]
+mod compat;
 pub mod api_keys;
 pub mod audit;
 pub mod change_set;

@@ -10,8 +10,8 @@ use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{
-    Claim, ConfigNamespace, Freeze, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow, each,
-    effective_channels, effective_workflow, inherited,
+    Claim, ConfigNamespace, Freeze, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow, effective_channels,
+    effective_workflow, inheritance_chain, iter_lineage,
 };
 use confman_core::principal::Principal;
 use confman_core::warning::Warning;
@@ -111,11 +111,11 @@ impl FreezeView {
 impl NamespaceView {
     /// The view of `namespace` with its effective settings at `now`; `lineage` is the namespace and its ancestors, nearest first.
     pub fn within(namespace: &ConfigNamespace, lineage: &[Arc<ConfigNamespace>], now: Timestamp) -> Self {
-        let ancestors = inherited(each(lineage)).skip(1);
+        let ancestors = inheritance_chain(iter_lineage(lineage)).skip(1);
         let effective = EffectiveSettingsView {
             workflow: Workflow {
-                channels: Some(effective_channels(each(lineage))),
-                ..effective_workflow(each(lineage))
+                channels: Some(effective_channels(iter_lineage(lineage))),
+                ..effective_workflow(iter_lineage(lineage))
             },
             inherits_from: ancestors.map(|ancestor| ancestor.path.clone()).collect(),
             freeze: FreezeView::at(lineage, now),

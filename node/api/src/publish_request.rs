@@ -8,7 +8,7 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Period, RequestId
 use confman_core::namespace::Workflow;
 use confman_core::outcome::Rejection;
 use confman_core::principal::Principal;
-use confman_core::publish_request::{Operation, PublishRequest, RequestState, Step, StepKind, Subject, Undone};
+use confman_core::publish_request::{Operation, PublishRequest, RequestState, Step, StepKind, Subject, UndoRecord};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::warning::Warning;
 use garde::Validate;
@@ -149,12 +149,12 @@ pub struct UndoneView {
 
 impl UndoneView {
     fn of(
-        Undone {
+        UndoRecord {
             by,
             at,
             position,
             comment,
-        }: Undone,
+        }: UndoRecord,
     ) -> Self {
         Self {
             by,

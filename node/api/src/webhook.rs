@@ -8,9 +8,10 @@ use utoipa::ToSchema;
 
 use crate::namespaces::settings::WebhookTargetSchema;
 
+pub use crate::compat::webhook::*;
 pub use confman_core::webhook::{
-    Network, Reach, SecretSource, TargetName, WebhookError, WebhookEvent, WebhookFormat, WebhookHeaders, WebhookHost,
-    WebhookTarget, WebhookUrl, classify,
+    AddressClass, Network, SecretSource, TargetName, WebhookError, WebhookEvent, WebhookFormat, WebhookHeaders,
+    WebhookHost, WebhookTarget, WebhookUrl, classify,
 };
 
 /// The webhooks of one namespace. What is read may be sent back as it is: only `webhooks` counts.

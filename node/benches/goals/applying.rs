@@ -144,7 +144,7 @@ pub(super) fn create(path: &NamespacePath, schema: Option<String>) -> Command {
     Command::PutNamespace(PutNamespace {
         actor: admin(),
         path: path.clone(),
-        settings: NamespaceSettings::governed(Governance {
+        settings: NamespaceSettings::from_governance(Governance {
             schema: schema.map(SchemaBinding::Inline),
             ..Governance::inherited()
         }),

@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::api_key::*;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::principal::Principal;
 
-const NAME_SHAPE: &str = "[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?, after the path of the namespace in its scope if there is one, as in \
+const NAME_FORMAT: &str = "[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?, after the path of the namespace in its scope if there is one, as in \
      teams/a/reader; 256 bytes at most";
-const ENVIRONMENT_SHAPE: &str = "[A-Za-z0-9-]{1,16}";
+const ENVIRONMENT_FORMAT: &str = "[A-Za-z0-9-]{1,16}";
 
 /// One key. Its rights come from roles given to `key:NAME`, narrowed by its scope.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,7 +49,7 @@ pub struct KeyScope {
 
 /// Why a known key is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum KeyState {
+pub enum InactiveKeyError {
     /// Its time is over.
     #[error("the API key expired at {0}")]
     Expired(Timestamp),
@@ -84,12 +85,12 @@ impl KeyScope {
 
 impl ApiKeyRecord {
     /// Whether the key is accepted at `now`.
-    pub fn check(&self, now: Timestamp) -> Result<(), KeyState> {
+    pub fn check(&self, now: Timestamp) -> Result<(), InactiveKeyError> {
         if let Some(time) = self.revoked_at {
-            return Err(KeyState::Revoked(time));
+            return Err(InactiveKeyError::Revoked(time));
         }
         match self.expires_at {
-            Some(time) if now >= time => Err(KeyState::Expired(time)),
+            Some(time) if now >= time => Err(InactiveKeyError::Expired(time)),
             Some(_) | None => Ok(()),
         }
     }
@@ -100,7 +101,7 @@ impl ApiKeyRecord {
     }
 
     /// The name behind the path of the scope; none if another path is there.
-    fn own_name(&self) -> Option<&str> {
+    fn unprefixed_name(&self) -> Option<&str> {
         match &self.scope.namespace {
             Some(path) if !path.is_root() => {
                 let path = path.as_str().trim_start_matches('/');
@@ -112,22 +113,22 @@ impl ApiKeyRecord {
 
     /// Checks every field against its limit.
     pub fn validate(&self) -> Result<(), ApiKeyError> {
-        let refuse = |field, limit| Err(ApiKeyError { field, limit });
-        if self.name.len() > Principal::MAX_NAME_BYTES || !self.own_name().is_some_and(is_name) {
-            return refuse("name", NAME_SHAPE);
+        let reject = |field, limit| Err(ApiKeyError { field, limit });
+        if self.name.len() > Principal::MAX_NAME_BYTES || !self.unprefixed_name().is_some_and(is_valid_name) {
+            return reject("name", NAME_FORMAT);
         }
-        let word = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
-        if !(1..=16).contains(&self.environment.len()) || !self.environment.bytes().all(word) {
-            return refuse("environment", ENVIRONMENT_SHAPE);
+        let is_word_byte = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
+        if !(1..=16).contains(&self.environment.len()) || !self.environment.bytes().all(is_word_byte) {
+            return reject("environment", ENVIRONMENT_FORMAT);
         }
         if self.expires_at.is_some_and(|end| end <= self.created_at) {
-            return refuse("expiresAt", "later than createdAt");
+            return reject("expiresAt", "later than createdAt");
         }
         Ok(())
     }
 }
 
-fn is_name(text: &str) -> bool {
+fn is_valid_name(text: &str) -> bool {
     let end = |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
     let bytes = text.as_bytes();
     let inner = |byte: &u8| end(Some(byte)) || matches!(byte, b'.' | b'_' | b'-');
@@ -152,13 +153,13 @@ mod tests {
     }
 
     #[test]
-    fn a_key_works_until_its_end_and_never_again_once_revoked() {
+    fn key_is_rejected_after_expiry_or_revocation() {
         let mut key = record();
         assert_eq!(key.check(Timestamp::from_millis(1_999)), Ok(()));
         let end = Timestamp::from_millis(2_000);
-        assert_eq!(key.check(end), Err(KeyState::Expired(end)));
+        assert_eq!(key.check(end), Err(InactiveKeyError::Expired(end)));
         key.revoked_at = Some(Timestamp::from_millis(1_500));
-        let revoked = Err(KeyState::Revoked(Timestamp::from_millis(1_500)));
+        let revoked = Err(InactiveKeyError::Revoked(Timestamp::from_millis(1_500)));
         assert_eq!(
             key.check(Timestamp::from_millis(1_000)),
             revoked,
@@ -170,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scope_covers_its_namespace_and_those_below() {
+    fn scope_covers_namespace_and_descendants() {
         let path = |text: &str| NamespacePath::parse(text).expect("a valid path");
         let scope = KeyScope {
             namespace: Some(path("/teams/a")),
@@ -183,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_key_is_named() {
+    fn validation_error_names_invalid_field() {
         assert_eq!(record().validate(), Ok(()));
         let field = |change: fn(&mut ApiKeyRecord)| {
             let mut key = record();

@@ -4,17 +4,18 @@ mod caller;
 mod commands;
 mod context;
 mod governance;
+mod idempotency;
 mod inheritance;
 mod journal;
 mod permission;
-mod repeat;
 mod steps;
 mod validation;
 mod workflow;
 
-use context::{Context, Stop};
+use context::{ApplyError, Context};
 pub use permission::decision_refusal;
 
+pub use crate::compat::apply::*;
 use crate::ids::LogPosition;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::Proposal;
@@ -22,7 +23,7 @@ use crate::state::{Change, StateView};
 
 /// The result of one committed proposal. A rejected one has no changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Applied {
+pub struct Transition {
     /// Accepted or refused; both are answers, not errors.
     pub result: Result<Outcome, Rejection>,
     /// Rows to write, in order, atomically with `last_applied`. Empty when refused or when nothing had to change.
@@ -30,12 +31,12 @@ pub struct Applied {
 }
 
 /// What a command comes to when nothing speaks against it.
-pub(crate) struct Accepted {
+pub(crate) struct StateUpdate {
     outcome: Outcome,
     changes: Vec<Change>,
 }
 
-impl Accepted {
+impl StateUpdate {
     /// The state is already as asked for; repeating a command changes nothing.
     fn unchanged(outcome: Outcome) -> Self {
         Self {
@@ -51,24 +52,24 @@ impl Accepted {
 ///
 /// # Errors
 /// Only when the view could not be read; the node must stop then.
-pub fn apply<V: StateView>(view: &V, at: LogPosition, proposal: &Proposal) -> Result<Applied, V::Error> {
-    let context = Context::new(view, at, proposal)?;
-    let decided = match repeat::known(&context, proposal) {
-        Ok(Some(before)) => Ok(before),
-        Ok(None) => commands::run(&context, &proposal.command)
-            .and_then(|accepted| repeat::remember(&context, proposal, accepted)),
-        Err(stop) => Err(stop),
+pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal) -> Result<Transition, V::Error> {
+    let context = Context::new(view, position, proposal)?;
+    let result = match idempotency::replay(&context, proposal) {
+        Ok(Some(replayed)) => Ok(replayed),
+        Ok(None) => commands::dispatch(&context, &proposal.command)
+            .and_then(|update| idempotency::record_outcome(&context, proposal, update)),
+        Err(error) => Err(error),
     };
-    match decided {
-        Ok(Accepted { outcome, changes }) => Ok(Applied {
+    match result {
+        Ok(StateUpdate { outcome, changes }) => Ok(Transition {
             result: Ok(outcome),
             changes,
         }),
-        Err(Stop::Rejected(rejection)) => Ok(Applied {
+        Err(ApplyError::Rejected(rejection)) => Ok(Transition {
             result: Err(rejection),
             changes: Vec::new(),
         }),
-        Err(Stop::Fault(fault)) => Err(fault),
+        Err(ApplyError::Storage(fault)) => Err(fault),
     }
 }
 
@@ -78,14 +79,14 @@ pub fn apply<V: StateView>(view: &V, at: LogPosition, proposal: &Proposal) -> Re
 /// Only when the view could not be read.
 pub fn dry_run<V: StateView>(
     view: &V,
-    at: LogPosition,
+    position: LogPosition,
     proposal: &Proposal,
 ) -> Result<Result<Outcome, Rejection>, V::Error> {
-    let mut context = Context::new(view, at, proposal)?;
+    let mut context = Context::new(view, position, proposal)?;
     context.is_dry_run = true;
-    match commands::run(&context, &proposal.command) {
-        Ok(accepted) => Ok(Ok(accepted.outcome)),
-        Err(Stop::Rejected(rejection)) => Ok(Err(rejection)),
-        Err(Stop::Fault(fault)) => Err(fault),
+    match commands::dispatch(&context, &proposal.command) {
+        Ok(update) => Ok(Ok(update.outcome)),
+        Err(ApplyError::Rejected(rejection)) => Ok(Err(rejection)),
+        Err(ApplyError::Storage(fault)) => Err(fault),
     }
 }

@@ -143,7 +143,7 @@ pub struct AuditChange {
 
 impl AuditChange {
     /// `new` replaces the version that was `live`.
-    pub(crate) fn of_versions(live: Option<&VersionHead>, new: &VersionHead) -> Self {
+    pub(crate) fn from_versions(live: Option<&VersionHead>, new: &VersionHead) -> Self {
         Self {
             previous_version: live.map(|version| version.number),
             new_version: Some(new.number),
@@ -257,7 +257,7 @@ pub struct AuditHead {
 /// An event without its hash. Its members are in canonical order already: every write has an event, on every replica.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Hashed<'a> {
+struct AuditHashInput<'a> {
     action: &'a AuditAction,
     actor: &'a AuditActor,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -313,7 +313,7 @@ impl AuditEvent {
             previous_hash,
             hash: _,
         } = self;
-        Digest::of_canonical(&Hashed {
+        Digest::of_canonical(&AuditHashInput {
             action,
             actor,
             change,

@@ -125,7 +125,7 @@ fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &m
         }
         JsonNode::Object(members) => {
             out.push('{');
-            for (position, (name, value)) in sorted(members)?.into_iter().enumerate() {
+            for (position, (name, value)) in sorted_members(members)?.into_iter().enumerate() {
                 if position > 0 {
                     out.push(',');
                 }
@@ -140,7 +140,7 @@ fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &m
 }
 
 /// RFC 8785 section 3.2.3: members are sorted by the UTF-16 code units of their names.
-fn sorted<'m, 't>(members: &'m [Member<'t>]) -> Result<Vec<&'m Member<'t>>, Error> {
+fn sorted_members<'m, 't>(members: &'m [Member<'t>]) -> Result<Vec<&'m Member<'t>>, Error> {
     let mut sorted: Vec<_> = members.iter().collect();
     sorted.sort_by(|(one, _), (other, _)| one.encode_utf16().cmp(other.encode_utf16()));
     match sorted.array_windows().find(|[(one, _), (next, _)]| one == next) {

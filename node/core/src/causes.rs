@@ -22,20 +22,20 @@ mod tests {
     use super::*;
 
     #[derive(Debug, thiserror::Error)]
-    enum Broken {
+    enum TestError {
         #[error("the disk is full")]
         Disk,
         #[error("cannot write {file}")]
-        Write { file: &'static str, source: Box<Broken> },
+        Write { file: &'static str, source: Box<TestError> },
         #[error("cannot save: {source}")]
-        Save { source: Box<Broken> },
+        Save { source: Box<TestError> },
     }
 
     #[test]
-    fn every_cause_is_told_once() {
-        let source = Box::new(Broken::Disk);
-        let source = Box::new(Broken::Write { file: "motto", source });
-        let error = Broken::Save { source };
+    fn each_cause_is_printed_once() {
+        let source = Box::new(TestError::Disk);
+        let source = Box::new(TestError::Write { file: "motto", source });
+        let error = TestError::Save { source };
         assert_eq!(with_causes(&error), "cannot save: cannot write motto: the disk is full");
     }
 }

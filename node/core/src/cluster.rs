@@ -177,5 +177,5 @@ pub struct StampKey {
 
 impl StampKey {
     /// Longest life of a key in milliseconds: 90 days.
-    pub const LONGEST_LIFE_MS: i64 = 90 * 24 * 60 * 60 * 1000;
+    pub const MAX_LIFETIME_MS: i64 = 90 * 24 * 60 * 60 * 1000;
 }

@@ -30,19 +30,20 @@ impl Delegations {
 
     /// True if objects in `kubernetes_namespace` may declare `path`. `/` itself is never delegated, only what is below.
     pub fn allow(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
-        !path.is_root() && self.cover(kubernetes_namespace, path)
+        !path.is_root() && self.covers(kubernetes_namespace, path)
     }
 
     /// What these allow beyond `others`, in words: each Kubernetes namespace with a path.
     pub fn beyond<'a>(&'a self, others: &'a Self) -> impl Iterator<Item = String> + 'a {
-        let each = self
+        let pairs = self
             .iter()
             .flat_map(|(namespace, paths)| paths.iter().map(move |path| (namespace, path)));
-        each.filter(|(namespace, path)| !others.cover(namespace, path))
+        pairs
+            .filter(|(namespace, path)| !others.covers(namespace, path))
             .map(|(namespace, path)| format!("Kubernetes namespace {namespace} may declare {path}"))
     }
 
-    fn cover(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
+    fn covers(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
         let paths = self.0.get(kubernetes_namespace);
         paths.is_some_and(|paths| path.self_and_ancestors().any(|above| paths.contains(&above)))
     }
@@ -59,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_delegation_is_for_a_path_and_what_is_below_but_never_for_the_root() {
+    fn delegation_covers_path_and_descendants_except_root() {
         let path = |text: &str| NamespacePath::parse(text).expect("a valid path");
         let delegations: Delegations = [
             ("payments".to_owned(), [path("/teams/payments")].into()),

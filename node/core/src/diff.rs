@@ -77,7 +77,7 @@ pub enum DiffContent {
 }
 
 impl DiffContent {
-    fn of(value: &ConfigValue) -> Self {
+    fn from_value(value: &ConfigValue) -> Self {
         if value.value_type() == ValueType::Binary {
             Self::Binary {
                 size: value.canonical_bytes().len(),
@@ -100,11 +100,11 @@ pub fn diff(before: Option<&ConfigValue>, after: Option<&ConfigValue>, masked: b
         (Some(_), Some(_)) => DiffOp::Replace,
     };
     if let (Some(before), Some(after), false) = (before, after, masked)
-        && let Some(diff) = structural(before, after)
+        && let Some(diff) = structural_diff(before, after)
     {
         return diff;
     }
-    let shown = |value: Option<&ConfigValue>| value.filter(|_| !masked).map(DiffContent::of);
+    let shown = |value: Option<&ConfigValue>| value.filter(|_| !masked).map(DiffContent::from_value);
     Diff {
         entries: vec![DiffEntry {
             pointer: String::new(),
@@ -117,14 +117,14 @@ pub fn diff(before: Option<&ConfigValue>, after: Option<&ConfigValue>, masked: b
 }
 
 /// None unless both have structure.
-fn structural(before: &ConfigValue, after: &ConfigValue) -> Option<Diff> {
+fn structural_diff(before: &ConfigValue, after: &ConfigValue) -> Option<Diff> {
     if (before.value_type(), after.value_type()) != (ValueType::Json, ValueType::Json) {
         return None;
     }
     let (before, after) = (before.to_json_text(), after.to_json_text());
     let mut differ = Differ::new();
     // Members are in canonical order and numbers in canonical form: equal text means equal values and the other way round.
-    differ.node("", &Json::parse(&before)?, &Json::parse(&after)?);
+    differ.diff_node("", &Json::parse(&before)?, &Json::parse(&after)?);
     Some(differ.diff)
 }
 
@@ -136,7 +136,7 @@ struct Differ {
 
 /// How an item of one array stands to the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum ArrayEdit {
     Keep,
     Remove,
     Insert,
@@ -172,20 +172,20 @@ impl Differ {
         });
     }
 
-    fn node(&mut self, pointer: &str, before: &Json<'_>, after: &Json<'_>) {
+    fn diff_node(&mut self, pointer: &str, before: &Json<'_>, after: &Json<'_>) {
         if before.text == after.text || self.diff.truncated {
             return;
         }
         match (&before.node, &after.node) {
-            (JsonNode::Object(before), JsonNode::Object(after)) => self.objects(pointer, before, after),
-            (JsonNode::Array(before), JsonNode::Array(after)) => self.arrays(pointer, before, after),
+            (JsonNode::Object(before), JsonNode::Object(after)) => self.diff_objects(pointer, before, after),
+            (JsonNode::Array(before), JsonNode::Array(after)) => self.diff_arrays(pointer, before, after),
             (JsonNode::Plain | JsonNode::Text(_) | JsonNode::Array(_) | JsonNode::Object(_), _) => {
                 self.push(pointer.to_owned(), Some(before), Some(after));
             }
         }
     }
 
-    fn objects(&mut self, pointer: &str, before: &[(Cow<'_, str>, Json<'_>)], after: &[(Cow<'_, str>, Json<'_>)]) {
+    fn diff_objects(&mut self, pointer: &str, before: &[(Cow<'_, str>, Json<'_>)], after: &[(Cow<'_, str>, Json<'_>)]) {
         let mut names: BTreeMap<&str, (Option<&Json<'_>>, Option<&Json<'_>>)> = BTreeMap::new();
         for (name, json) in before {
             names.entry(name).or_default().0 = Some(json);
@@ -202,31 +202,31 @@ impl Differ {
             }
             let pointer = format!("{pointer}{}", pointer_token(name));
             match (before, after) {
-                (Some(before), Some(after)) => self.node(&pointer, before, after),
+                (Some(before), Some(after)) => self.diff_node(&pointer, before, after),
                 (before, after) => self.push(pointer, before, after),
             }
         }
     }
 
-    fn arrays(&mut self, pointer: &str, before: &[Json<'_>], after: &[Json<'_>]) {
+    fn diff_arrays(&mut self, pointer: &str, before: &[Json<'_>], after: &[Json<'_>]) {
         let steps = self.align(before, after);
         let (mut index, mut old, mut new) = (0, before.iter(), after.iter());
-        for run in steps.chunk_by(|first, second| (*first == Step::Keep) == (*second == Step::Keep)) {
-            let count = |wanted: Step| run.iter().filter(|step| **step == wanted).count();
-            index += count(Step::Keep);
-            old.by_ref().take(count(Step::Keep)).for_each(drop);
-            new.by_ref().take(count(Step::Keep)).for_each(drop);
-            let (removed, inserted) = (count(Step::Remove), count(Step::Insert));
+        for run in steps.chunk_by(|first, second| (*first == ArrayEdit::Keep) == (*second == ArrayEdit::Keep)) {
+            let count = |kind: ArrayEdit| run.iter().filter(|step| **step == kind).count();
+            index += count(ArrayEdit::Keep);
+            old.by_ref().take(count(ArrayEdit::Keep)).for_each(drop);
+            new.by_ref().take(count(ArrayEdit::Keep)).for_each(drop);
+            let (removed, inserted) = (count(ArrayEdit::Remove), count(ArrayEdit::Insert));
             // What stands where something else stood was changed, not removed and inserted.
-            for place in 0..removed.max(inserted) {
+            for offset in 0..removed.max(inserted) {
                 if self.diff.truncated {
                     return;
                 }
                 let here = format!("{pointer}/{index}");
-                let before = (place < removed).then(|| old.next()).flatten();
-                let after = (place < inserted).then(|| new.next()).flatten();
+                let before = (offset < removed).then(|| old.next()).flatten();
+                let after = (offset < inserted).then(|| new.next()).flatten();
                 match (before, after) {
-                    (Some(before), Some(after)) => self.node(&here, before, after),
+                    (Some(before), Some(after)) => self.diff_node(&here, before, after),
                     (before, after) => self.push(here, before, after),
                 }
                 index += usize::from(after.is_some());
@@ -235,28 +235,28 @@ impl Differ {
     }
 
     /// Steps from `before` to `after` that keep as many items as possible.
-    fn align(&mut self, before: &[Json<'_>], after: &[Json<'_>]) -> Vec<Step> {
+    fn align(&mut self, before: &[Json<'_>], after: &[Json<'_>]) -> Vec<ArrayEdit> {
         let same = |(first, second): &(&Json<'_>, &Json<'_>)| first.text == second.text;
         let front = before.iter().zip(after).take_while(same).count();
         let (before, after) = (&before[front..], &after[front..]);
         let back = before.iter().rev().zip(after.iter().rev()).take_while(same).count();
         let (before, after) = (&before[..before.len() - back], &after[..after.len() - back]);
-        let mut steps = vec![Step::Keep; front];
+        let mut steps = vec![ArrayEdit::Keep; front];
         let comparisons = before.len().saturating_mul(after.len());
         if comparisons <= MAX_COMPARISONS - self.comparisons {
             self.comparisons += comparisons;
             steps.extend(longest_common(before, after));
         } else {
-            steps.extend(vec![Step::Remove; before.len()]);
-            steps.extend(vec![Step::Insert; after.len()]);
+            steps.extend(vec![ArrayEdit::Remove; before.len()]);
+            steps.extend(vec![ArrayEdit::Insert; after.len()]);
         }
-        steps.extend(vec![Step::Keep; back]);
+        steps.extend(vec![ArrayEdit::Keep; back]);
         steps
     }
 }
 
 /// Steps along a longest common subsequence.
-fn longest_common(before: &[Json<'_>], after: &[Json<'_>]) -> Vec<Step> {
+fn longest_common(before: &[Json<'_>], after: &[Json<'_>]) -> Vec<ArrayEdit> {
     let mut ids = BTreeMap::new();
     let mut ids_of = |items: &[Json<'_>]| -> Vec<usize> {
         let number = |json: &Json<'_>| {
@@ -280,17 +280,17 @@ fn longest_common(before: &[Json<'_>], after: &[Json<'_>]) -> Vec<Step> {
     let (mut row, mut column, mut steps) = (0, 0, Vec::new());
     while row < before.len() && column < after.len() {
         if before[row] == after[column] {
-            steps.push(Step::Keep);
+            steps.push(ArrayEdit::Keep);
             (row, column) = (row + 1, column + 1);
         } else if lengths[row + 1][column] >= lengths[row][column + 1] {
-            steps.push(Step::Remove);
+            steps.push(ArrayEdit::Remove);
             row += 1;
         } else {
-            steps.push(Step::Insert);
+            steps.push(ArrayEdit::Insert);
             column += 1;
         }
     }
-    steps.extend(vec![Step::Remove; before.len() - row]);
-    steps.extend(vec![Step::Insert; after.len() - column]);
+    steps.extend(vec![ArrayEdit::Remove; before.len() - row]);
+    steps.extend(vec![ArrayEdit::Insert; after.len() - column]);
     steps
 }

@@ -49,12 +49,12 @@ impl Digest {
     }
 
     /// The text form, without an allocation: every read has one in its entity tag, every write several in its event.
-    fn text(&self) -> Text {
+    fn text(&self) -> DigestText {
         let mut text = [0; TEXT_BYTES];
         let (prefix, digits) = text.split_at_mut(PREFIX.len());
         prefix.copy_from_slice(PREFIX.as_bytes());
         hex::encode_to_slice(self.0, digits).expect("32 bytes are 64 digits");
-        Text(text)
+        DigestText(text)
     }
 }
 
@@ -63,9 +63,9 @@ const PREFIX: &str = "sha256:";
 const TEXT_BYTES: usize = PREFIX.len() + 64;
 
 /// The text form of a digest.
-struct Text([u8; TEXT_BYTES]);
+struct DigestText([u8; TEXT_BYTES]);
 
-impl Text {
+impl DigestText {
     fn as_str(&self) -> &str {
         std::str::from_utf8(&self.0).unwrap_or_default()
     }

@@ -2,7 +2,7 @@
 //! origin, before and after.
 //!
 //! Applications read effective views, so every rule is about them. Validation, approval rules, diffs, impact and warnings all
-//! start from [`Effect::of`]. It reads no values, only their digests, and is linear in the descendants and their overrides.
+//! start from [`Effect::compute`]. It reads no values, only their digests, and is linear in the descendants and their overrides.
 
 mod compute;
 mod fingerprint;
@@ -17,7 +17,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, NamespaceSettings};
 use crate::outcome::Rejection;
 use crate::value::{ConfigValue, ValueType};
-use crate::verdict::Reach;
+use crate::verdict::OverrideImpact;
 
 pub use self::compute::inheriting_descendants;
 pub use self::protection::is_protected;
@@ -80,7 +80,7 @@ impl<'a> Edit<'a> {
 
 /// An effective value, as descendants inherit it.
 #[derive(Clone, Debug)]
-struct Resolved {
+struct EffectiveValue {
     origin: Arc<Origin>,
     is_final: bool,
 }
@@ -89,8 +89,8 @@ struct Resolved {
 #[derive(Clone, Debug)]
 pub struct KeyEffect {
     key: ConfigKey,
-    before: Option<Resolved>,
-    after: Option<Resolved>,
+    before: Option<EffectiveValue>,
+    after: Option<EffectiveValue>,
 }
 
 impl KeyEffect {
@@ -197,7 +197,7 @@ pub struct Effect {
     final_keys: Vec<ConfigKey>,
     /// The changed keys that a descendant overrides, and that Spring may merge.
     merged_keys: Vec<ConfigKey>,
-    reach: Reach,
+    reach: OverrideImpact,
     is_governance: bool,
 }
 
@@ -253,7 +253,7 @@ impl Effect {
     }
 
     /// Adds the descendants that the leader found by parsing values.
-    pub fn add_reach(&mut self, reach: &Reach) {
+    pub fn add_reach(&mut self, reach: &OverrideImpact) {
         self.reach.add(reach);
     }
 

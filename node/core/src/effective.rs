@@ -6,6 +6,7 @@
 
 use std::iter::Peekable;
 
+pub use crate::compat::effective::*;
 use crate::ids::ConfigKey;
 
 /// One live key of one namespace.
@@ -29,9 +30,9 @@ pub struct EffectiveKey {
 }
 
 /// Which value of one key is seen, of the namespaces that have it, nearest first; none if none has it.
-pub fn seen(found: Vec<EffectiveKey>) -> Option<EffectiveKey> {
-    let highest_final = found.iter().rposition(|candidate| candidate.own.is_final);
-    found.into_iter().nth(highest_final.unwrap_or(0))
+pub fn resolve_key(candidates: Vec<EffectiveKey>) -> Option<EffectiveKey> {
+    let highest_final = candidates.iter().rposition(|candidate| candidate.own.is_final);
+    candidates.into_iter().nth(highest_final.unwrap_or(0))
 }
 
 /// The keys of the view in order, merged from the keys of each namespace in order.
@@ -52,19 +53,19 @@ where
     }
 
     /// The first key that is left in any layer, or why a layer cannot be read.
-    fn least(&mut self) -> Result<Option<ConfigKey>, E> {
-        let mut least: Option<&ConfigKey> = None;
+    fn smallest_key(&mut self) -> Result<Option<ConfigKey>, E> {
+        let mut smallest: Option<&ConfigKey> = None;
         for layer in &mut self.layers {
             if let Some(Err(error)) = layer.next_if(Result::is_err) {
                 return Err(error);
             }
             if let Some(Ok(own)) = layer.peek()
-                && least.is_none_or(|least| own.key < *least)
+                && smallest.is_none_or(|smallest| own.key < *smallest)
             {
-                least = Some(&own.key);
+                smallest = Some(&own.key);
             }
         }
-        Ok(least.cloned())
+        Ok(smallest.cloned())
     }
 }
 
@@ -75,16 +76,16 @@ where
     type Item = Result<EffectiveKey, E>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let least = match self.least() {
-            Ok(least) => least?,
+        let smallest = match self.smallest_key() {
+            Ok(smallest) => smallest?,
             Err(error) => return Some(Err(error)),
         };
-        let is_least = |own: &Result<OwnKey, E>| own.as_ref().is_ok_and(|own| own.key == least);
+        let is_smallest = |own: &Result<OwnKey, E>| own.as_ref().is_ok_and(|own| own.key == smallest);
         let layers = self.layers.iter_mut().enumerate();
         let found = layers.filter_map(|(layer, keys)| {
-            let own = keys.next_if(is_least)?.ok()?;
+            let own = keys.next_if(is_smallest)?.ok()?;
             Some(EffectiveKey { layer, own })
         });
-        seen(found.collect()).map(Ok)
+        resolve_key(found.collect()).map(Ok)
     }
 }

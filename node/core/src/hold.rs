@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::ids::{NamespacePath, Timestamp};
-use crate::namespace::{ConfigNamespace, Freeze, each};
+use crate::namespace::{ConfigNamespace, Freeze, iter_lineage};
 
 /// Why a change is not published now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,7 +17,7 @@ pub enum Hold<'a> {
 
 impl<'a> Hold<'a> {
     /// What holds a change of the first namespace of `lineage` at `now`.
-    pub fn of(publish_at: Option<Timestamp>, lineage: &'a [Arc<ConfigNamespace>], now: Timestamp) -> Option<Self> {
+    pub fn find(publish_at: Option<Timestamp>, lineage: &'a [Arc<ConfigNamespace>], now: Timestamp) -> Option<Self> {
         let later = publish_at.filter(|time| *time > now);
         let frozen = freeze_at(lineage, later.unwrap_or(now));
         frozen
@@ -53,7 +53,7 @@ impl fmt::Display for Hold<'_> {
 
 /// Of the freezes in `lineage` that cover `time`, the one that ends last. `inherit: false` does not cut them.
 pub fn freeze_at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<(&NamespacePath, &Freeze)> {
-    each(lineage)
+    iter_lineage(lineage)
         .filter_map(|namespace| Some((&namespace.path, namespace.settings.governance.freeze.as_ref()?)))
         .filter(|(_, freeze)| freeze.covers(time))
         .max_by_key(|(_, freeze)| (freeze.until.is_none(), freeze.until))

@@ -49,7 +49,7 @@ impl IdempotencyKey {
             None => Self::parse(value),
             Some(rest) => {
                 let inner = rest.strip_suffix('"').ok_or(IdempotencyKeyError::BadQuotes)?;
-                Self::parse(&unescaped(inner)?)
+                Self::parse(&unescape(inner)?)
             }
         }
     }
@@ -78,13 +78,13 @@ impl IdempotencyKey {
 }
 
 /// The text inside of the quotes of an RFC 8941 string.
-fn unescaped(inner: &str) -> Result<String, IdempotencyKeyError> {
+fn unescape(inner: &str) -> Result<String, IdempotencyKeyError> {
     let mut text = String::with_capacity(inner.len());
-    let mut letters = inner.chars();
-    while let Some(letter) = letters.next() {
-        match letter {
+    let mut chars = inner.chars();
+    while let Some(character) = chars.next() {
+        match character {
             '"' => return Err(IdempotencyKeyError::BadQuotes),
-            '\\' => match letters.next() {
+            '\\' => match chars.next() {
                 Some(escaped @ ('"' | '\\')) => text.push(escaped),
                 Some(_) | None => return Err(IdempotencyKeyError::BadQuotes),
             },
@@ -118,13 +118,13 @@ pub struct IdempotencyRecord {
     pub outcome: Outcome,
     /// Where the first call stands in the log.
     pub position: LogPosition,
-    /// When the record ends, [`IdempotencyRecord::LIFE_MS`] after the first call.
+    /// When the record ends, [`IdempotencyRecord::TTL_MS`] after the first call.
     pub ends_at: Timestamp,
 }
 
 impl IdempotencyRecord {
     /// How long a repeat is recognised, in milliseconds: a day.
-    pub const LIFE_MS: i64 = 24 * 60 * 60 * 1000;
+    pub const TTL_MS: i64 = 24 * 60 * 60 * 1000;
 }
 
 /// Digest of a key and of whose it is.
@@ -134,7 +134,7 @@ pub fn key_digest(principal: &Principal, key: &IdempotencyKey) -> Digest {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Fingerprinted<'a> {
+struct FingerprintInput<'a> {
     key: &'a IdempotencyKey,
     method: &'a str,
     path: &'a str,
@@ -147,7 +147,7 @@ struct Fingerprinted<'a> {
 /// The key is in it because only its own digest is stored: who reads a volume or a backup, and not the keys that clients choose
 /// at random, cannot guess a secret until the digest fits.
 pub fn fingerprint(key: &IdempotencyKey, (method, path): (&str, &str), body: Digest, principal: &Principal) -> Digest {
-    Digest::of_canonical(&Fingerprinted {
+    Digest::of_canonical(&FingerprintInput {
         key,
         method,
         path,
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_in_quotes_and_the_bare_one_are_the_same() {
+    fn quoted_and_bare_keys_are_equal() {
         for (header, expected) in [
             (
                 "8e03978e-40d5-43e8-bc93-6894a57f9324",
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_key_names_what_is_wrong() {
+    fn invalid_keys_return_specific_errors() {
         let long = "k".repeat(129);
         let too_long = IdempotencyKeyError::TooLong {
             actual: 129,
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn each_part_of_a_write_is_in_its_fingerprint() {
+    fn fingerprint_covers_every_request_part() {
         let ada = Principal::user("ada");
         let one = body_digest("application/json", b"1");
         let key = IdempotencyKey::parse("one").expect("a key");

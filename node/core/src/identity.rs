@@ -269,7 +269,7 @@ impl Identity {
 
     /// Checks every field against its limit.
     pub fn validate(&self) -> Result<(), IdentityError> {
-        validate::identity(self)
+        validate::validate_identity(self)
     }
 
     /// The cluster version that these settings need.
@@ -302,8 +302,8 @@ impl Identity {
 
     /// These settings as they take effect in place of `present`. A cluster that has a preset never returns to the legacy rules.
     #[must_use]
-    pub fn replacing(&self, present: &Self) -> Self {
-        if present.preset.is_some() {
+    pub fn replacing(&self, current: &Self) -> Self {
+        if current.preset.is_some() {
             return self.with_defaults();
         }
         Self {
@@ -328,7 +328,7 @@ impl Identity {
     /// in the aliases. Otherwise the first who is not. Machines are passed over: they never approve.
     ///
     /// Give every login of a decision at once: requester, contributors and all who approved.
-    pub fn comparable(&self, logins: &[&Principal]) -> Result<(), Principal> {
+    pub fn check_comparable(&self, logins: &[&Principal]) -> Result<(), Principal> {
         let people: Vec<Principal> = logins
             .iter()
             .filter(|login| self.may_be_human(login))
@@ -338,7 +338,7 @@ impl Identity {
         if one_realm {
             return Ok(());
         }
-        let is_mapped = |person: &Principal| self.aliases.values().any(|known| known == person);
+        let is_mapped = |person: &Principal| self.aliases.values().any(|target| target == person);
         match people.into_iter().find(|person| !is_mapped(person)) {
             Some(unmapped) => Err(unmapped),
             None => Ok(()),

@@ -55,8 +55,8 @@ pub enum IdError {
     },
 }
 
-const SEGMENT_SHAPE: &str = "[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?";
-const ID_SHAPE: &str = "[A-Za-z0-9_-]{1,64}";
+const SEGMENT_PATTERN: &str = "[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?";
+const ID_PATTERN: &str = "[A-Za-z0-9_-]{1,64}";
 
 fn shape_error(what: &'static str, given: &str, shape: &'static str) -> IdError {
     IdError::Shape {
@@ -110,7 +110,7 @@ impl NamespacePath {
             });
         }
         match rest.split('/').find(|segment| !is_segment(segment)) {
-            Some(bad) => Err(shape_error("path segment", bad, SEGMENT_SHAPE)),
+            Some(bad) => Err(shape_error("path segment", bad, SEGMENT_PATTERN)),
             None => Ok(Self(text.to_owned())),
         }
     }
@@ -202,7 +202,7 @@ impl ConfigKey {
                 limit: Self::MAX_BYTES,
             });
         }
-        match key_refusal(text) {
+        match invalid_key_reason(text) {
             None => Ok(Self(text.to_owned())),
             Some(reason) => Err(IdError::Key {
                 given: text.chars().take(64).collect(),
@@ -215,7 +215,11 @@ impl ConfigKey {
     pub fn cluster_version(&self) -> u16 {
         let edge = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
         let inner = |byte: u8| edge(byte) || matches!(byte, b'.' | b'-');
-        if is_shaped(&self.0, edge, inner) { 1 } else { 2 }
+        if matches_label_format(&self.0, edge, inner) {
+            1
+        } else {
+            2
+        }
     }
 
     /// The key as written.
@@ -238,7 +242,7 @@ impl ClusterId {
         if is_id(text) {
             Ok(Self(text.to_owned()))
         } else {
-            Err(shape_error("cluster id", text, ID_SHAPE))
+            Err(shape_error("cluster id", text, ID_PATTERN))
         }
     }
 
@@ -266,7 +270,7 @@ impl RequestId {
         if is_id(text) {
             Ok(Self(text.to_owned()))
         } else {
-            Err(shape_error("publish request id", text, ID_SHAPE))
+            Err(shape_error("publish request id", text, ID_PATTERN))
         }
     }
 
@@ -303,19 +307,22 @@ text_conversions!(IdError: NamespacePath, ConfigKey, ClusterId, RequestId);
 
 fn is_segment(text: &str) -> bool {
     let edge = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-    is_shaped(text, edge, |byte| edge(byte) || matches!(byte, b'.' | b'_' | b'-'))
+    matches_label_format(text, edge, |byte| edge(byte) || matches!(byte, b'.' | b'_' | b'-'))
 }
 
 /// Why `text` is not a key, if it is not.
-fn key_refusal(text: &str) -> Option<String> {
-    let code = |letter: char| format!("U+{:04X}", u32::from(letter));
-    let refusal = |letter: char| match letter {
+fn invalid_key_reason(text: &str) -> Option<String> {
+    let code = |character: char| format!("U+{:04X}", u32::from(character));
+    let reason_for = |character: char| match character {
         '/' => Some("contains \"/\", which separates namespaces".to_owned()),
         ' '..='~' => None,
-        '\u{fffc}'..='\u{ffff}' => Some(format!("contains {}; check the encoding of its source", code(letter))),
-        _ if letter.is_control() => Some(format!("contains the control character {}", code(letter))),
-        _ if letter.is_whitespace() || is_invisible(letter) => {
-            Some(format!("contains the invisible character {}", code(letter)))
+        '\u{fffc}'..='\u{ffff}' => Some(format!(
+            "contains {}; check the encoding of its source",
+            code(character)
+        )),
+        _ if character.is_control() => Some(format!("contains the control character {}", code(character))),
+        _ if character.is_whitespace() || is_invisible(character) => {
+            Some(format!("contains the invisible character {}", code(character)))
         }
         _ => None,
     };
@@ -323,11 +330,11 @@ fn key_refusal(text: &str) -> Option<String> {
         "" => Some("is empty".to_owned()),
         "." | ".." => Some("is reserved, because URLs cannot name it".to_owned()),
         _ if text.starts_with(' ') || text.ends_with(' ') => Some("begins or ends with a space".to_owned()),
-        _ => text.chars().find_map(refusal),
+        _ => text.chars().find_map(reason_for),
     }
 }
 
-fn is_shaped(text: &str, edge: impl Fn(u8) -> bool, inner: impl Fn(u8) -> bool) -> bool {
+fn matches_label_format(text: &str, edge: impl Fn(u8) -> bool, inner: impl Fn(u8) -> bool) -> bool {
     match text.as_bytes() {
         [] => false,
         [only] => edge(*only),

@@ -47,15 +47,15 @@ impl<'t> Json<'t> {
 
     /// Parses `text`, or says why not.
     pub fn read(text: &'t str) -> Result<Self, NotJson> {
-        let mut reader = Reader {
+        let mut reader = Parser {
             text,
-            at: 0,
+            offset: 0,
             is_too_deep: false,
         };
         reader.skip_space();
-        let json = reader.node(0);
+        let json = reader.parse_node(0);
         reader.skip_space();
-        match json.filter(|_| reader.at == text.len()) {
+        match json.filter(|_| reader.offset == text.len()) {
             Some(json) => Ok(json),
             None if reader.is_too_deep => Err(NotJson::TooDeep),
             None => Err(NotJson::Malformed),
@@ -63,94 +63,94 @@ impl<'t> Json<'t> {
     }
 }
 
-struct Reader<'t> {
+struct Parser<'t> {
     text: &'t str,
-    at: usize,
+    offset: usize,
     is_too_deep: bool,
 }
 
-impl<'t> Reader<'t> {
+impl<'t> Parser<'t> {
     fn peek(&self) -> Option<u8> {
-        self.text.as_bytes().get(self.at).copied()
+        self.text.as_bytes().get(self.offset).copied()
     }
 
     fn skip_space(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
-            self.at += 1;
+            self.offset += 1;
         }
     }
 
     /// Steps over `byte` and the white space around it.
-    fn take(&mut self, byte: u8) -> bool {
+    fn consume(&mut self, byte: u8) -> bool {
         self.skip_space();
         if self.peek() != Some(byte) {
             return false;
         }
-        self.at += 1;
+        self.offset += 1;
         self.skip_space();
         true
     }
 
-    fn node(&mut self, depth: usize) -> Option<Json<'t>> {
+    fn parse_node(&mut self, depth: usize) -> Option<Json<'t>> {
         if depth > MAX_DEPTH {
             self.is_too_deep = true;
             return None;
         }
-        let start = self.at;
+        let start = self.offset;
         let node = match self.peek()? {
-            b'{' => JsonNode::Object(self.members(depth)?),
-            b'[' => JsonNode::Array(self.items(depth)?),
-            b'"' => JsonNode::Text(self.string()?),
-            _ => self.plain()?,
+            b'{' => JsonNode::Object(self.parse_members(depth)?),
+            b'[' => JsonNode::Array(self.parse_items(depth)?),
+            b'"' => JsonNode::Text(self.parse_string()?),
+            _ => self.parse_literal()?,
         };
-        let text = self.text.get(start..self.at)?.trim_end();
+        let text = self.text.get(start..self.offset)?.trim_end();
         Some(Json { text, node })
     }
 
-    fn members(&mut self, depth: usize) -> Option<Vec<Member<'t>>> {
+    fn parse_members(&mut self, depth: usize) -> Option<Vec<Member<'t>>> {
         let mut members = Vec::new();
-        self.take(b'{');
-        if self.close(b'}') {
+        self.consume(b'{');
+        if self.consume_closing(b'}') {
             return Some(members);
         }
         loop {
-            let name = self.string()?;
-            if !self.take(b':') {
+            let name = self.parse_string()?;
+            if !self.consume(b':') {
                 return None;
             }
-            members.push((name, self.node(depth + 1)?));
-            if self.take(b',') {
+            members.push((name, self.parse_node(depth + 1)?));
+            if self.consume(b',') {
                 continue;
             }
             self.skip_space();
-            return self.close(b'}').then_some(members);
+            return self.consume_closing(b'}').then_some(members);
         }
     }
 
-    fn items(&mut self, depth: usize) -> Option<Vec<Json<'t>>> {
+    fn parse_items(&mut self, depth: usize) -> Option<Vec<Json<'t>>> {
         let mut items = Vec::new();
-        self.take(b'[');
-        if self.close(b']') {
+        self.consume(b'[');
+        if self.consume_closing(b']') {
             return Some(items);
         }
         loop {
-            items.push(self.node(depth + 1)?);
-            if self.take(b',') {
+            items.push(self.parse_node(depth + 1)?);
+            if self.consume(b',') {
                 continue;
             }
             self.skip_space();
-            return self.close(b']').then_some(items);
+            return self.consume_closing(b']').then_some(items);
         }
     }
 
-    fn close(&mut self, byte: u8) -> bool {
+    fn consume_closing(&mut self, byte: u8) -> bool {
         let closes = self.peek() == Some(byte);
-        self.at += usize::from(closes);
+        self.offset += usize::from(closes);
         closes
     }
 
-    fn string(&mut self) -> Option<Cow<'t, str>> {
-        let start = self.at;
+    fn parse_string(&mut self) -> Option<Cow<'t, str>> {
+        let start = self.offset;
         if self.peek() != Some(b'"') {
             return None;
         }
@@ -166,9 +166,9 @@ impl<'t> Reader<'t> {
                 _ => at += 1,
             }
         }
-        self.at = at + 1;
+        self.offset = at + 1;
         if escaped {
-            serde_json::from_str(self.text.get(start..self.at)?)
+            serde_json::from_str(self.text.get(start..self.offset)?)
                 .ok()
                 .map(Cow::Owned)
         } else {
@@ -176,17 +176,17 @@ impl<'t> Reader<'t> {
         }
     }
 
-    fn plain(&mut self) -> Option<JsonNode<'t>> {
-        let start = self.at;
+    fn parse_literal(&mut self) -> Option<JsonNode<'t>> {
+        let start = self.offset;
         while self
             .peek()
             .is_some_and(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'+' | b'.'))
         {
-            self.at += 1;
+            self.offset += 1;
         }
-        let text = self.text.get(start..self.at)?;
-        let known = matches!(text, "null" | "true" | "false") || is_number(text);
-        known.then_some(JsonNode::Plain)
+        let text = self.text.get(start..self.offset)?;
+        let is_valid = matches!(text, "null" | "true" | "false") || is_number(text);
+        is_valid.then_some(JsonNode::Plain)
     }
 }
 
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_json_is_refused() {
+    fn invalid_json_is_rejected() {
         let deep = "[".repeat(MAX_DEPTH + 2) + &"]".repeat(MAX_DEPTH + 2);
         for bad in [
             "",
@@ -269,7 +269,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn exactly_what_serde_json_takes_is_parsed(text in "[\\[\\]{},:\"\\\\ 0-9eE.+\\-a-c]{0,12}|true|null|\"\\PC{0,8}\"") {
+        fn parser_agrees_with_serde_json(text in "[\\[\\]{},:\"\\\\ 0-9eE.+\\-a-c]{0,12}|true|null|\"\\PC{0,8}\"") {
             let known = serde_json::from_str::<&serde_json::value::RawValue>(&text).is_ok();
             // A raw value skips over strings without decoding them; those with a bad escape are refused here.
             prop_assert!(known || Json::parse(&text).is_none(), "{text}");

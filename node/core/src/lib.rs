@@ -1,9 +1,12 @@
 //! The governance rules of Confman as one pure crate: no clock, randomness, I/O, Raft, HTTP or Kubernetes.
 //!
-//! A committed [`proposal::Proposal`] and a [`state::StateView`] go into [`apply::apply`]; an [`apply::Applied`]
+//! A committed [`proposal::Proposal`] and a [`state::StateView`] go into [`apply::apply`]; an [`apply::Transition`]
 //! (outcome or rejection, and the [`state::Change`]s to write) comes out. Every replica runs the same function over the
 //! same log and so reaches the same state.
 
+#[doc(hidden)]
+#[rustfmt::skip]
+mod compat;
 pub mod access;
 pub mod api_key;
 pub mod apply;

@@ -25,7 +25,7 @@ const PREFIX: &str = "confman-login.";
 /// Key id of a proof; the key itself is in the stamp.
 const PROOF_KEY_ID: &str = "login";
 /// How far the time of a proof or stamp may be from a node's clock.
-const TOLERANCE_MS: i64 = 60_000;
+const MAX_CLOCK_SKEW_MS: i64 = 60_000;
 
 /// `field` of the problem with which a node refuses a login token. Nodes that predate logins name `Authorization`.
 pub const PROBLEM_FIELD: &str = "Kubernetes login";
@@ -176,7 +176,7 @@ impl LoginToken {
     }
 
     /// Whether a bearer token is meant as a login token.
-    pub fn is_one(bearer: &str) -> bool {
+    pub fn is_login_token(bearer: &str) -> bool {
         bearer.starts_with(PREFIX)
     }
 
@@ -204,7 +204,7 @@ impl LoginToken {
         if login.cluster_id != *cluster_id {
             return Err(LoginTokenError::OtherCluster);
         }
-        if now >= login.expires_at() || login.time.as_millis() > now.as_millis().saturating_add(TOLERANCE_MS) {
+        if now >= login.expires_at() || login.time.as_millis() > now.as_millis().saturating_add(MAX_CLOCK_SKEW_MS) {
             return Err(LoginTokenError::Expired);
         }
         let key = key.filter(|key| now <= key.not_after);
@@ -219,15 +219,14 @@ impl LoginToken {
             return Err(LoginTokenError::BadProof);
         }
         let actor = login.user.actor();
-        let is_valid =
-            actor.groups.len() <= StampedUser::max_groups(2) && actor.subjects().all(Principal::is_read_back);
+        let is_valid = actor.groups.len() <= StampedUser::max_groups(2) && actor.subjects().all(Principal::round_trips);
         is_valid.then_some(actor).ok_or(LoginTokenError::Malformed)
     }
 
     /// Refuses a proof that was not made about `now`.
     pub fn check_fresh(&self, now: Timestamp) -> Result<(), LoginTokenError> {
         let age = now.as_millis().saturating_sub(self.proof.statement.time.as_millis());
-        let is_fresh = (-TOLERANCE_MS..=TOLERANCE_MS).contains(&age);
+        let is_fresh = (-MAX_CLOCK_SKEW_MS..=MAX_CLOCK_SKEW_MS).contains(&age);
         is_fresh.then_some(()).ok_or(LoginTokenError::StaleProof)
     }
 
@@ -323,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn login_needs_a_trusted_stamp_and_its_private_key() {
+    fn login_requires_trusted_stamp_and_private_key() {
         let (key, one) = (stamp_key(9_000), cluster("one"));
         let verify = |token: &LoginToken, now| token.verify(&one, Some(&key), at(now));
         let good = token(stamp("ada", &ADMISSION), &CLIENT);
@@ -373,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_tokens_are_refused() {
+    fn malformed_tokens_are_rejected() {
         for text in [
             "",
             "a.b.c",

@@ -23,12 +23,12 @@ pub struct Loosening {
 
 impl Loosening {
     /// Most of them that are named in a line.
-    const MOST_NAMED: usize = 8;
+    const MAX_IN_SUMMARY: usize = 8;
     /// Ends a line that does not name all of them.
     pub const MORE: &str = "see the publish request";
 
     /// One of which the line says everything.
-    pub(crate) const fn said(what: String) -> Self {
+    pub(crate) const fn new(what: String) -> Self {
         Self {
             what,
             text: None,
@@ -37,18 +37,21 @@ impl Loosening {
     }
 
     /// One that is another `text`.
-    pub(crate) fn of_text(what: &str, text: &impl Serialize) -> Self {
+    pub(crate) fn with_content(what: &str, text: &impl Serialize) -> Self {
         Self {
             text: Some(Digest::of_canonical(text)),
-            ..Self::said(what.to_owned())
+            ..Self::new(what.to_owned())
         }
     }
 
     /// All of `loosened` in a line; empty where there is nothing.
-    pub(crate) fn in_a_line(loosened: &[Self]) -> String {
-        let named = loosened.iter().take(Self::MOST_NAMED).map(|each| each.what.as_str());
+    pub(crate) fn summary(loosened: &[Self]) -> String {
+        let named = loosened
+            .iter()
+            .take(Self::MAX_IN_SUMMARY)
+            .map(|loosening| loosening.what.as_str());
         let named = named.collect::<Vec<_>>().join("; ");
-        match loosened.len().saturating_sub(Self::MOST_NAMED) {
+        match loosened.len().saturating_sub(Self::MAX_IN_SUMMARY) {
             0 => named,
             more => format!("{named}; and {more} more, {}", Self::MORE),
         }
@@ -60,15 +63,15 @@ impl Loosening {
     /// asks for the words of others too: what was `asked_before` stays theirs for as long as it is asked for, and they do not
     /// agree to it. Where a text is another one than before, nobody can tell whose part is whose: it is everybody's. The author
     /// is no writer of what was there before: were they one, two admins could never agree on it.
-    pub(crate) fn attribute(loosened: Vec<Self>, asked_before: &[Self], author: &BTreeSet<Principal>) -> Vec<Self> {
-        let written_by = |each: &Self| match asked_before.iter().find(|before| before.what == each.what) {
+    pub(crate) fn attribute(loosened: Vec<Self>, earlier: &[Self], author: &BTreeSet<Principal>) -> Vec<Self> {
+        let written_by = |loosening: &Self| match earlier.iter().find(|before| before.what == loosening.what) {
             None => author.clone(),
-            Some(before) if before.text == each.text => before.written_by.clone(),
+            Some(before) if before.text == loosening.text => before.written_by.clone(),
             Some(before) => &before.written_by | author,
         };
-        let attributed = loosened.into_iter().map(|each| Self {
-            written_by: written_by(&each),
-            ..each
+        let attributed = loosened.into_iter().map(|loosening| Self {
+            written_by: written_by(&loosening),
+            ..loosening
         });
         attributed.collect()
     }
@@ -82,38 +85,38 @@ mod tests {
         names.iter().map(|name| Principal::user(name)).collect()
     }
 
-    fn writers(loosened: &[Loosening]) -> Vec<BTreeSet<Principal>> {
+    fn authors(loosened: &[Loosening]) -> Vec<BTreeSet<Principal>> {
         loosened.iter().map(|each| each.written_by.clone()).collect()
     }
 
     #[test]
-    fn words_stay_with_their_writer_while_others_ask_for_them() {
-        let said = |what: &str| Loosening::said(what.to_owned());
-        let first = Loosening::attribute(vec![said("zoe")], &[], &people(&["ann"]));
-        let second = Loosening::attribute(vec![said("yan"), said("zoe")], &first, &people(&["amy"]));
-        assert_eq!(writers(&second), [people(&["amy"]), people(&["ann"])]);
-        let third = Loosening::attribute(vec![said("yan")], &second, &people(&["bob"]));
-        assert_eq!(writers(&third), [people(&["amy"])]);
-        let anew = Loosening::attribute(vec![said("zoe")], &third, &people(&["bob"]));
-        assert_eq!(writers(&anew), [people(&["bob"])]);
+    fn loosening_keeps_author_when_others_resubmit_it() {
+        let loosening = |what: &str| Loosening::new(what.to_owned());
+        let first = Loosening::attribute(vec![loosening("zoe")], &[], &people(&["ann"]));
+        let second = Loosening::attribute(vec![loosening("yan"), loosening("zoe")], &first, &people(&["amy"]));
+        assert_eq!(authors(&second), [people(&["amy"]), people(&["ann"])]);
+        let third = Loosening::attribute(vec![loosening("yan")], &second, &people(&["bob"]));
+        assert_eq!(authors(&third), [people(&["amy"])]);
+        let anew = Loosening::attribute(vec![loosening("zoe")], &third, &people(&["bob"]));
+        assert_eq!(authors(&anew), [people(&["bob"])]);
     }
 
     #[test]
-    fn a_text_is_of_everybody_who_changed_it() {
-        let schema = |text: &str| vec![Loosening::of_text("schema", &text)];
+    fn edited_content_is_attributed_to_every_editor() {
+        let schema = |text: &str| vec![Loosening::with_content("schema", &text)];
         let first = Loosening::attribute(schema("one"), &[], &people(&["ann"]));
         let same = Loosening::attribute(schema("one"), &first, &people(&["amy"]));
-        assert_eq!(writers(&same), [people(&["ann"])]);
+        assert_eq!(authors(&same), [people(&["ann"])]);
         let edited = Loosening::attribute(schema("two"), &same, &people(&["amy"]));
-        assert_eq!(writers(&edited), [people(&["amy", "ann"])]);
+        assert_eq!(authors(&edited), [people(&["amy", "ann"])]);
     }
 
     #[test]
-    fn a_line_names_the_first_ones_and_counts_the_others() {
-        let all: Vec<_> = (1..=10).map(|number| Loosening::said(number.to_string())).collect();
-        assert_eq!(Loosening::in_a_line(&[]), "");
-        assert_eq!(Loosening::in_a_line(&all[..2]), "1; 2");
-        let all = Loosening::in_a_line(&all);
+    fn summary_lists_first_eight_and_counts_rest() {
+        let all: Vec<_> = (1..=10).map(|number| Loosening::new(number.to_string())).collect();
+        assert_eq!(Loosening::summary(&[]), "");
+        assert_eq!(Loosening::summary(&all[..2]), "1; 2");
+        let all = Loosening::summary(&all);
         assert_eq!(all, "1; 2; 3; 4; 5; 6; 7; 8; and 2 more, see the publish request");
     }
 }

@@ -36,7 +36,7 @@ pub struct MemoryState {
     target_health: BTreeMap<(NamespacePath, String), TargetHealth>,
     idempotency: BTreeMap<Digest, IdempotencyRecord>,
     /// When each of them ends. Written and deleted beside the records, as on disk, so that both forget the same.
-    idempotency_ends: BTreeSet<(Timestamp, Digest)>,
+    idempotency_expiries: BTreeSet<(Timestamp, Digest)>,
     audit: Vec<AuditEvent>,
 }
 
@@ -86,8 +86,8 @@ impl MemoryState {
                 self.entries.insert((entry.namespace.clone(), entry.key.clone()), entry);
             }
             Change::PutVersion(version) => {
-                let place = (version.namespace.clone(), version.key.clone(), version.number);
-                self.versions.insert(place, *version);
+                let row_key = (version.namespace.clone(), version.key.clone(), version.number);
+                self.versions.insert(row_key, *version);
             }
             Change::PutRequest(request) => {
                 self.requests.insert(request.id.clone(), *request);
@@ -120,15 +120,15 @@ impl MemoryState {
                 self.deliveries.remove(&id);
             }
             Change::PutTargetHealth(health) => {
-                let place = (health.namespace.clone(), health.target.to_string());
-                self.target_health.insert(place, *health);
+                let row_key = (health.namespace.clone(), health.target.to_string());
+                self.target_health.insert(row_key, *health);
             }
             Change::PutIdempotency(record) => {
-                self.idempotency_ends.insert((record.ends_at, record.key));
+                self.idempotency_expiries.insert((record.ends_at, record.key));
                 self.idempotency.insert(record.key, *record);
             }
             Change::DeleteIdempotency { ends_at, key } => {
-                self.idempotency_ends.remove(&(ends_at, key));
+                self.idempotency_expiries.remove(&(ends_at, key));
                 self.idempotency.remove(&key);
             }
             Change::AppendAudit(event) => self.audit.push(*event),
@@ -295,13 +295,16 @@ impl StateView for MemoryState {
     }
 
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, Infallible> {
-        let ended = self.idempotency_ends.iter().take_while(|(ends_at, _)| *ends_at < time);
-        Ok(ended.take(limit).copied().collect())
+        let expired = self
+            .idempotency_expiries
+            .iter()
+            .take_while(|(ends_at, _)| *ends_at < time);
+        Ok(expired.take(limit).copied().collect())
     }
 
     fn audit_head(&self) -> Result<AuditHead, Infallible> {
-        let before_the_first = AuditHead::default();
-        Ok(self.audit.last().map_or(before_the_first, |last| AuditHead {
+        let empty = AuditHead::default();
+        Ok(self.audit.last().map_or(empty, |last| AuditHead {
             count: self.audit.len() as u64,
             hash: last.hash,
             time: last.time,

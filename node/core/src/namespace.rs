@@ -19,9 +19,10 @@ use crate::webhook::WebhookTarget;
 pub use self::freeze::Freeze;
 pub(crate) use self::lineage::is_new_right;
 pub use self::lineage::{
-    each, effective_channels, effective_retention, effective_workflow, grants_new, inherited, may, schema_lineage,
-    strongest_role,
+    effective_channels, effective_retention, effective_workflow, grants_new_right, inheritance_chain, is_authorized,
+    iter_lineage, schema_lineage, strongest_role,
 };
+pub use crate::compat::namespace::*;
 
 /// The label with the total soak time of a namespace's longest rollout. The operator sets it, and nodes refuse an automatic
 /// undo whose window would end first.
@@ -144,7 +145,7 @@ pub struct HistoryRetention {
 
 impl HistoryRetention {
     /// Fewest versions that it may keep: the live one and the one before it.
-    pub const LEAST_VERSIONS: u32 = 2;
+    pub const MIN_VERSIONS: u32 = 2;
 }
 
 /// The schema that a namespace's object must hold.
@@ -237,7 +238,7 @@ impl Workflow {
     }
 
     /// True if a publisher may roll back at once.
-    pub fn rolls_back_at_once(self) -> bool {
+    pub fn allows_instant_rollback(self) -> bool {
         self.rollback == Some(RollbackMode::Instant)
     }
 
@@ -380,7 +381,7 @@ impl NamespaceSettings {
     }
 
     /// Settings of these governance fields and nothing else.
-    pub fn governed(governance: Governance) -> Self {
+    pub fn from_governance(governance: Governance) -> Self {
         Self {
             display_name: None,
             description: None,
@@ -434,8 +435,8 @@ pub struct ConfigNamespace {
 impl ConfigNamespace {
     /// What this namespace itself asks for; `/` always asks for something, so that saying nothing there lifts no floor.
     pub fn own_workflow(&self) -> Option<Workflow> {
-        let unsaid = self.path.is_root().then_some(Workflow::REVIEWED);
-        self.settings.governance.workflow.or(unsaid)
+        let root_default = self.path.is_root().then_some(Workflow::REVIEWED);
+        self.settings.governance.workflow.or(root_default)
     }
 
     /// The strongest role that this namespace itself assigns to `actor`.
@@ -461,7 +462,7 @@ pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Optio
     if inline_schema.is_some() {
         governance.schema = None;
     }
-    Digest::of_canonical(&Stamped {
+    Digest::of_canonical(&GovernanceDigestInput {
         safeguards: Some(settings.safeguards()).filter(Safeguards::is_bound_by_stamp),
         governance,
         inline_schema,
@@ -472,7 +473,7 @@ pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Optio
 /// What a governance stamp binds.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Stamped<'a> {
+struct GovernanceDigestInput<'a> {
     #[serde(flatten)]
     governance: Governance,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -12,7 +12,8 @@ pub use rejection::Rejection;
 
 // Path of version 0.1.
 #[doc(hidden)]
-pub use crate::apply::Applied;
+pub use crate::apply::Transition;
+pub use crate::compat::outcome::*;
 
 /// An accepted command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

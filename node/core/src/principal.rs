@@ -102,16 +102,16 @@ impl Principal {
 
     /// Parses a role subject.
     pub fn parse(text: &str) -> Result<Self, SubjectError> {
-        let cut = || text.chars().take(64).collect::<String>();
+        let truncated = || text.chars().take(64).collect::<String>();
         let (prefix, rest) = text
             .split_once(':')
-            .ok_or_else(|| SubjectError::UnknownKind { given: cut() })?;
+            .ok_or_else(|| SubjectError::UnknownKind { given: truncated() })?;
         let kind = match prefix {
             "user" => PrincipalKind::User,
             "group" => PrincipalKind::Group,
             "serviceaccount" => PrincipalKind::ServiceAccount,
             "key" => PrincipalKind::ApiKey,
-            _ => return Err(SubjectError::UnknownKind { given: cut() }),
+            _ => return Err(SubjectError::UnknownKind { given: truncated() }),
         };
         let (realm, name) = match kind {
             PrincipalKind::User | PrincipalKind::Group => rest.split_once('/').unwrap_or((KUBERNETES_REALM, rest)),
@@ -121,10 +121,10 @@ impl Principal {
             || name
                 .split_once('/')
                 .is_some_and(|(namespace, name)| !namespace.is_empty() && !name.is_empty());
-        let bad =
+        let is_invalid =
             |part: &str| part.is_empty() || part.len() > Self::MAX_NAME_BYTES || part.chars().any(char::is_control);
-        if bad(realm) || bad(name) || !service_account_ok {
-            return Err(SubjectError::BadName { given: cut() });
+        if is_invalid(realm) || is_invalid(name) || !service_account_ok {
+            return Err(SubjectError::BadName { given: truncated() });
         }
         Ok(Self {
             kind,
@@ -134,7 +134,7 @@ impl Principal {
     }
 
     /// The courier: acts where no person does, such as at bootstrap or when an object is gone.
-    pub fn courier() -> Self {
+    pub fn operator() -> Self {
         Self::user("system:confman-courier")
     }
 
@@ -144,7 +144,7 @@ impl Principal {
     }
 
     /// True if its text form names it: of no other can a role speak.
-    pub fn is_read_back(&self) -> bool {
+    pub fn round_trips(&self) -> bool {
         Self::parse(&self.to_string()).as_ref() == Ok(self)
     }
 

@@ -14,18 +14,18 @@ use crate::webhook::DeliveryResult;
 
 mod cluster;
 mod entry;
+mod maintenance;
 mod request;
-mod upkeep;
 
 pub use cluster::{AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKey, RetireStampKey, SetIdentity};
 pub use entry::{
     DeleteDraft, DeleteEntry, DescribeEntry, NoteRotation, Precondition, PutDraft, PutEntry, RollBackEntry,
 };
+pub use maintenance::{Checkpoint, CompareReplicas, RaiseClusterVersion, RecoverCluster};
 pub use request::{
     AuthenticatedReview, FailedRollout, OpenRequest, PublishHeld, Review, ReviewRequest, SubmitRequest, UndoRollout,
     WithdrawCause, WithdrawRequest,
 };
-pub use upkeep::{Checkpoint, CompareReplicas, RaiseClusterVersion, RecoverCluster};
 
 /// One entry offered to the Raft log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -123,7 +123,7 @@ impl Command {
     /// refused until the cluster has that version.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few commands have newer fields")]
     pub fn needed_version(&self) -> u16 {
-        let of_fields = match self {
+        let fields_version = match self {
             Self::InitialiseCluster(command) => command.cluster_version(),
             Self::SubmitRequest(SubmitRequest { spec, .. }) | Self::OpenRequest(OpenRequest { spec, .. }) => {
                 spec.cluster_version()
@@ -141,7 +141,7 @@ impl Command {
             Self::GovernCluster(command) => command.governance.identity.cluster_version(),
             _ => 1,
         };
-        of_fields.max(self.cluster_version())
+        fields_version.max(self.cluster_version())
     }
 
     /// The cluster version that introduced this kind of command.

@@ -15,10 +15,11 @@ mod governance;
 mod inheritance;
 mod terms;
 
+pub use crate::compat::publish_request::*;
 pub use changes::{KeyChange, KeyChangeRef, KeyState, RequestedChange, change_set_digest};
 pub use governance::{ClusterChange, GovernanceChange, SettingsChange};
 pub use inheritance::Inheritance;
-pub use terms::{Terms, Undone};
+pub use terms::{Terms, UndoRecord};
 
 /// What a requester asked for: the canonical spec of a `PublishRequest` object without `requestedBy`.
 ///
@@ -255,7 +256,7 @@ pub struct PublishRequest {
     pub is_held: bool,
     /// Set once it is undone; its state stays `Published`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub undone: Option<Box<Undone>>,
+    pub undone: Option<Box<UndoRecord>>,
     /// What it depends on in other namespaces; none before cluster version 3, and if it cannot alter a view.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inheritance: Option<Box<Inheritance>>,
@@ -273,7 +274,7 @@ impl PublishRequest {
     }
 
     /// What a stamped review of it names: the UID of the object that asked, and who did; none where no object asked.
-    pub fn named_by_stamps(&self) -> Option<(&str, String)> {
+    pub fn review_stamp_binding(&self) -> Option<(&str, String)> {
         if let Some(object) = &self.object {
             return Some((self.id.as_str(), object.requested_by_username.clone()));
         }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::access::Action;
 use crate::identity::Identity;
-use crate::namespace::{ConfigNamespace, each, effective_workflow, may};
+use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::publish_request::{Operation, PublishRequest, RequestState, Step, Subject};
 
@@ -42,11 +42,11 @@ pub fn review_action(request: &PublishRequest) -> Action {
 
 /// What the policy in force asks for; one more when no named human asked, so that a robot never stands in for one.
 pub fn required_approvals(lineage: &[Arc<ConfigNamespace>], identity: &Identity, requested_by: &Principal) -> u8 {
-    required_of(lineage, identity.is_human(requested_by))
+    required_approval_count(lineage, identity.is_human(requested_by))
 }
 
-pub(crate) fn required_of(lineage: &[Arc<ConfigNamespace>], is_human: bool) -> u8 {
-    effective_workflow(each(lineage)).min_approvers + u8::from(!is_human)
+pub(crate) fn required_approval_count(lineage: &[Arc<ConfigNamespace>], is_human: bool) -> u8 {
+    effective_workflow(iter_lineage(lineage)).min_approvers + u8::from(!is_human)
 }
 
 /// True if a person took `step`, by the rules in force now.
@@ -64,23 +64,31 @@ pub(crate) fn is_submitted_by_machine(request: &PublishRequest, identity: &Ident
 /// Counts the approvals of `request`. The policy at submission and the one now must both be met: the stricter is asked
 /// for. Of governance: an admin of the namespace and one of its parent, who may be one person; of `/`, another admin.
 pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
-    let counted = |has_right: &dyn Fn(&Actor) -> bool| counted(request, identity, has_right);
+    let counted = |has_right: &dyn Fn(&Actor) -> bool| valid_approvers(request, identity, has_right);
     let (approvers, persons) = counted(&|actor| may_review(request, lineage, actor));
     let has_admins = || {
-        let has_admin_of = |lineage| !counted(&|actor| may(each(lineage), actor, Action::Govern)).0.is_empty();
-        has_admin_of(lineage) && has_admin_of(above(lineage).unwrap_or(lineage))
+        let has_admin_of = |lineage| {
+            !counted(&|actor| is_authorized(iter_lineage(lineage), actor, Action::Govern))
+                .0
+                .is_empty()
+        };
+        has_admin_of(lineage) && has_admin_of(parent_lineage(lineage).unwrap_or(lineage))
     };
     // Publishers give only the approvals beyond those that every governance change needs.
     let has_usual_admins = || {
         let is_admin = |actor: &Actor| {
-            may(each(lineage), actor, Action::Govern)
-                || may(each(above(lineage).unwrap_or(lineage)), actor, Action::Govern)
+            is_authorized(iter_lineage(lineage), actor, Action::Govern)
+                || is_authorized(
+                    iter_lineage(parent_lineage(lineage).unwrap_or(lineage)),
+                    actor,
+                    Action::Govern,
+                )
         };
         counted(&is_admin).0.len() > usize::from(is_submitted_by_machine(request, identity))
     };
     match request.subject {
         Subject::Key(_) => {
-            let now = required_of(lineage, !is_submitted_by_machine(request, identity));
+            let now = required_approval_count(lineage, !is_submitted_by_machine(request, identity));
             let required = request.required_approvals.max(now);
             Approvals {
                 approvers,
@@ -135,10 +143,10 @@ pub fn waits_for(
             identity.check_person(&login.principal, &login.groups).is_ok()
                 && contributed_as(request, identity, &login.principal).is_none()
                 && !has_approved(request, lineage, identity, &actor.principal)
-                && told_from_the_others(request, identity, &login.principal).is_ok()
+                && check_distinguishable(request, identity, &login.principal).is_ok()
                 && may_review(request, lineage, &actor)
         }
-        RequestState::Approved => may(each(lineage), &actor, Action::Publish),
+        RequestState::Approved => is_authorized(iter_lineage(lineage), &actor, Action::Publish),
         RequestState::Published | RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => false,
     }
 }
@@ -158,10 +166,13 @@ pub(crate) fn has_approved(
 
 /// The right to review: of governance, the admins of the namespace above have it too.
 pub(crate) fn may_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], actor: &Actor) -> bool {
-    let own = may(each(lineage), actor, review_action(request));
+    let own = is_authorized(iter_lineage(lineage), actor, review_action(request));
     match &request.subject {
         Subject::Key(_) => own,
-        Subject::Governance(_) => own || above(lineage).is_some_and(|above| may(each(above), actor, Action::Govern)),
+        Subject::Governance(_) => {
+            own || parent_lineage(lineage)
+                .is_some_and(|above| is_authorized(iter_lineage(above), actor, Action::Govern))
+        }
     }
 }
 
@@ -171,14 +182,14 @@ fn contributors(request: &PublishRequest) -> impl Iterator<Item = &Principal> {
 }
 
 /// The same people under the names of now.
-fn persons(request: &PublishRequest, identity: &Identity) -> BTreeSet<Principal> {
+fn resolved_contributors(request: &PublishRequest, identity: &Identity) -> BTreeSet<Principal> {
     contributors(request).map(|login| identity.canonical(login)).collect()
 }
 
 /// The name under which `login` had a hand in `request`, if so. The login counts as well as the person, so that an alias
 /// that was taken away since opens no door.
 pub(crate) fn contributed_as(request: &PublishRequest, identity: &Identity, login: &Principal) -> Option<Principal> {
-    let persons = persons(request, identity);
+    let persons = resolved_contributors(request, identity);
     let names = [identity.canonical(login), login.clone()];
     names
         .into_iter()
@@ -186,7 +197,7 @@ pub(crate) fn contributed_as(request: &PublishRequest, identity: &Identity, logi
 }
 
 /// Refuses a login of which it cannot be told that it is none of those who had a say: the one that nothing is known of.
-pub(crate) fn told_from_the_others(
+pub(crate) fn check_distinguishable(
     request: &PublishRequest,
     identity: &Identity,
     login: &Principal,
@@ -194,34 +205,34 @@ pub(crate) fn told_from_the_others(
     let approvers = request.approvals().flat_map(Step::names);
     let others = request.contributors.iter().chain(approvers);
     let everyone: Vec<_> = others.chain([login]).collect();
-    identity.comparable(&everyone)
+    identity.check_comparable(&everyone)
 }
 
 /// Who took a step, by what is known now of the login and of the person that it was known for then: one, or else two of
 /// whom neither is to be taken for another.
-pub(crate) fn persons_of(identity: &Identity, step: &Step) -> BTreeSet<Principal> {
+pub(crate) fn step_persons(identity: &Identity, step: &Step) -> BTreeSet<Principal> {
     step.names().map(|name| identity.canonical(name)).collect()
 }
 
 /// Whose approvals count by what holds now, in order: one who has lost the right since, who turned out to be someone who
 /// had a hand in the change, or the same person again, has no say. Where a login is known for another person now than
 /// then, all of that must hold for both. Also gives every name of them.
-fn counted(
+fn valid_approvers(
     request: &PublishRequest,
     identity: &Identity,
     has_right: &dyn Fn(&Actor) -> bool,
 ) -> (Vec<Principal>, BTreeSet<Principal>) {
-    let contributors = persons(request, identity);
+    let contributors = resolved_contributors(request, identity);
     let counts = |approval: &Step, person: &Principal, others: &BTreeSet<Principal>| {
         is_by_person(identity, approval)
             && !contributors.contains(person)
-            && is_told_apart(request, identity, others, person)
-            && has_right(&actor_of(approval, person))
+            && is_distinguishable(request, identity, others, person)
+            && has_right(&approval_actor(approval, person))
     };
     let mut seen = BTreeSet::new();
     let mut approvers = Vec::new();
     for approval in request.approvals() {
-        let persons = persons_of(identity, approval);
+        let persons = step_persons(identity, approval);
         if !persons.iter().all(|person| counts(approval, person, &seen)) {
             continue;
         }
@@ -235,17 +246,17 @@ fn counted(
 
 /// An approval counts only while it is known that the person is none of those who had a hand in the change, and none of the `others`
 /// who approved it.
-fn is_told_apart(
+fn is_distinguishable(
     request: &PublishRequest,
     identity: &Identity,
     others: &BTreeSet<Principal>,
     person: &Principal,
 ) -> bool {
     let everyone: Vec<_> = request.contributors.iter().chain(others).chain([person]).collect();
-    identity.comparable(&everyone).is_ok()
+    identity.check_comparable(&everyone).is_ok()
 }
 
-fn actor_of(approval: &Step, person: &Principal) -> Actor {
+fn approval_actor(approval: &Step, person: &Principal) -> Actor {
     Actor {
         principal: person.clone(),
         groups: approval.groups.clone(),
@@ -254,6 +265,6 @@ fn actor_of(approval: &Step, person: &Principal) -> Actor {
 }
 
 /// The namespaces above the first; none for `/`.
-fn above(lineage: &[Arc<ConfigNamespace>]) -> Option<&[Arc<ConfigNamespace>]> {
+fn parent_lineage(lineage: &[Arc<ConfigNamespace>]) -> Option<&[Arc<ConfigNamespace>]> {
     lineage.get(1..).filter(|above| !above.is_empty())
 }

@@ -20,7 +20,7 @@ pub const MAX_SAFEGUARDS_BYTES: usize = 128 * 1024;
 /// The shortest default soak. Slow liveness probes lengthen it.
 pub const DEFAULT_SOAK: Period = Period::from_secs(120);
 /// What the default soak is taken to be at most. The nodes do not know the probes.
-const LONG_DEFAULT_SOAK: Period = Period::from_secs(600);
+const MAX_DEFAULT_SOAK: Period = Period::from_secs(600);
 /// How long a pod may stay unready by default.
 pub const DEFAULT_DEADLINE: Period = Period::from_secs(600);
 /// How long a change is watched by default once every pod has it.
@@ -176,15 +176,20 @@ impl Safeguards {
         for (name, before) in &self.rollouts {
             match next.rollouts.get(name) {
                 Some(after) => found.extend(before.weakened_by(after, name)),
-                None => found.push(Loosening::said(format!("the rollout of {name} is removed"))),
+                None => found.push(Loosening::new(format!("the rollout of {name} is removed"))),
             }
         }
         match (&self.watch, &next.watch) {
             (Some(before), Some(after)) => {
-                found.extend(shortened("bake of the watch", before.bake, after.bake, DEFAULT_BAKE));
+                found.extend(shortened_period(
+                    "bake of the watch",
+                    before.bake,
+                    after.bake,
+                    DEFAULT_BAKE,
+                ));
                 found.extend(before.health.weakened_by(&after.health, "the watch"));
             }
-            (Some(_), None) => found.push(Loosening::said("the watch is removed".to_owned())),
+            (Some(_), None) => found.push(Loosening::new("the watch is removed".to_owned())),
             (None, _) => {}
         }
         found
@@ -193,7 +198,7 @@ impl Safeguards {
 
 impl RolloutRules {
     fn weakened_by(&self, next: &Self, name: &str) -> Vec<Loosening> {
-        let mut found = Vec::from_iter(shortened(
+        let mut found = Vec::from_iter(shortened_period(
             &format!("bake of {name}"),
             self.bake,
             next.bake,
@@ -204,28 +209,28 @@ impl RolloutRules {
             let stage = format!("stage {} of {name}", before.name);
             let mut stages = next.stages.iter().enumerate();
             let Some((position, after)) = stages.find(|(_, after)| after.name == before.name) else {
-                found.push(Loosening::said(format!("{stage} is removed")));
+                found.push(Loosening::new(format!("{stage} is removed")));
                 continue;
             };
             positions.push(position);
             // Its workloads would be left with a ConfigMap that a projection without stages could write.
             if after.config_map != before.config_map {
                 let (from, to) = (&before.config_map, &after.config_map);
-                found.push(Loosening::said(format!("{stage} moves from ConfigMap {from} to {to}")));
+                found.push(Loosening::new(format!("{stage} moves from ConfigMap {from} to {to}")));
             }
             let soak = format!("soak of {stage}");
             found.extend(match (before.soak, after.soak) {
-                (None, Some(to)) if to < LONG_DEFAULT_SOAK => {
-                    Some(Loosening::said(format!("{soak} goes from its default to {to}")))
+                (None, Some(to)) if to < MAX_DEFAULT_SOAK => {
+                    Some(Loosening::new(format!("{soak} goes from its default to {to}")))
                 }
-                (before, after) => shortened(&soak, before, after, DEFAULT_SOAK),
+                (before, after) => shortened_period(&soak, before, after, DEFAULT_SOAK),
             });
             found.extend(before.health.weakened_by(&after.health, &stage));
         }
         if !positions.is_sorted() {
             let order: Vec<_> = next.stages.iter().map(|stage| stage.name.as_str()).collect();
             let order = order.join(", ");
-            found.push(Loosening::said(format!("the stages of {name} are reordered: {order}")));
+            found.push(Loosening::new(format!("the stages of {name} are reordered: {order}")));
         }
         found
     }
@@ -235,22 +240,22 @@ impl HealthRules {
     fn weakened_by(&self, next: &Self, owner: &str) -> Vec<Loosening> {
         let removed = self.workloads.difference(&next.workloads);
         let mut found: Vec<_> = removed
-            .map(|workload| Loosening::said(format!("{workload} is removed from {owner}")))
+            .map(|workload| Loosening::new(format!("{workload} is removed from {owner}")))
             .collect();
         let [from, to] = [self.deadline, next.deadline].map(|deadline| deadline.unwrap_or(DEFAULT_DEADLINE));
         if to > from {
-            found.push(Loosening::said(format!("deadline of {owner} goes from {from} to {to}")));
+            found.push(Loosening::new(format!("deadline of {owner} goes from {from} to {to}")));
         }
         for (name, before) in &self.checks {
             let check = format!("check {name} of {owner}");
             match next.checks.get(name) {
-                None => found.push(Loosening::said(format!("{check} is removed"))),
+                None => found.push(Loosening::new(format!("{check} is removed"))),
                 Some(after) if after.query != before.query => {
-                    found.push(Loosening::of_text(&format!("{check} has another query"), after));
+                    found.push(Loosening::with_content(&format!("{check} has another query"), after));
                 }
                 Some(after) if !after.threshold.is_at_least_as_strict_as(&before.threshold) => {
                     let (from, to) = (&before.threshold, &after.threshold);
-                    found.push(Loosening::said(format!("{check} goes from {from} to {to}")));
+                    found.push(Loosening::new(format!("{check} goes from {from} to {to}")));
                 }
                 Some(_) => {}
             }
@@ -259,9 +264,9 @@ impl HealthRules {
     }
 }
 
-fn shortened(what: &str, before: Option<Period>, after: Option<Period>, default: Period) -> Option<Loosening> {
+fn shortened_period(what: &str, before: Option<Period>, after: Option<Period>, default: Period) -> Option<Loosening> {
     let (from, to) = (before.unwrap_or(default), after.unwrap_or(default));
-    (to < from).then(|| Loosening::said(format!("{what} goes from {from} to {to}")))
+    (to < from).then(|| Loosening::new(format!("{what} goes from {from} to {to}")))
 }
 
 #[cfg(test)]
@@ -282,11 +287,11 @@ mod tests {
         let mut after = example();
         edit(&mut after);
         let [before, after] = [example(), after].map(|json| Safeguards::parse(&json.to_string()).expect("safeguards"));
-        Loosening::in_a_line(&before.weakened_by(&after))
+        Loosening::summary(&before.weakened_by(&after))
     }
 
     #[test]
-    fn weaker_settings_are_named_and_stricter_ones_are_not() {
+    fn only_weaker_settings_are_reported_as_loosenings() {
         let canary = |field: &str| format!("/rollouts/shop/stages/0/{field}");
         let check = |field: &str| format!("/watch/health/checks/errors/{field}");
         let stages = &example()["rollouts"]["shop"]["stages"];
@@ -367,13 +372,13 @@ mod tests {
     }
 
     #[test]
-    fn a_fixed_soak_may_be_shorter_than_the_default_of_slow_probes() {
+    fn fixed_soak_below_max_default_is_loosening() {
         let with = |soak: Value| {
             let mut json = example();
             json["rollouts"]["shop"]["stages"][0]["soak"] = soak;
             Safeguards::parse(&json.to_string()).expect("safeguards")
         };
-        let weakened = |soak: &str| Loosening::in_a_line(&with(Value::Null).weakened_by(&with(json!(soak))));
+        let weakened = |soak: &str| Loosening::summary(&with(Value::Null).weakened_by(&with(json!(soak))));
         assert_eq!(
             weakened("2m"),
             "soak of stage canary of shop goes from its default to 2m"

@@ -88,13 +88,13 @@ impl KeyRules {
             sensitive: self.sensitive || other.sensitive,
             secret_ref: self.secret_ref || other.secret_ref,
             immutable: self.immutable || other.immutable,
-            deprecated: both_pieces(self.deprecated, other.deprecated),
+            deprecated: merge_advice(self.deprecated, other.deprecated),
             rotation_days: [self.rotation_days, other.rotation_days].into_iter().flatten().min(),
         }
     }
 
     /// True where the value must not be shown to those who may not read it: encrypted or sensitive.
-    pub fn hidden(&self) -> bool {
+    pub fn is_hidden(&self) -> bool {
         self.encrypted || self.sensitive
     }
 
@@ -110,7 +110,7 @@ impl KeyRules {
 }
 
 /// The pieces of advice, each once, the longer list first where one holds the other.
-fn both_pieces(first: Option<String>, second: Option<String>) -> Option<String> {
+fn merge_advice(first: Option<String>, second: Option<String>) -> Option<String> {
     match (first, second) {
         (Some(first), Some(second)) if first.contains(&second) => Some(first),
         (Some(first), Some(second)) if second.contains(&first) => Some(second),
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_of_two_schemas_all_hold() {
+    fn combined_rules_keep_every_flag() {
         let marks = |encrypted, sensitive, secret_ref, immutable| KeyRules {
             encrypted,
             sensitive,
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn the_shorter_rotation_wins() {
+    fn shorter_rotation_period_wins() {
         let both = |first, second| rules(None, first).and(rules(None, second)).rotation_days;
         assert_eq!(both(Some(90), Some(30)), Some(30));
         assert_eq!(both(None, Some(30)), Some(30));
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn no_advice_is_lost_and_none_is_said_twice() {
+    fn deprecation_advice_merges_without_duplicates() {
         let both = |first, second| rules(first, None).and(rules(second, None)).deprecated;
         assert_eq!(both(Some("use a"), Some("use b")).as_deref(), Some("use a; use b"));
         assert_eq!(both(Some("use a"), Some("use a")).as_deref(), Some("use a"));
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_violation_reads_as_documented_and_refuses_other_members() -> Result<(), serde_json::Error> {
+    fn violation_round_trips_and_rejects_unknown_fields() -> Result<(), serde_json::Error> {
         let text = r#"{"pointer":"/port","keyword":"type","message":"not a number"}"#;
         let violation: Violation = serde_json::from_str(text)?;
         assert_eq!(serde_json::to_string(&violation)?, text);

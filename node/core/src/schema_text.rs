@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::canonical_json;
+pub use crate::compat::schema_text::*;
 use crate::ids::NamespacePath;
 use crate::json::{Json, JsonNode};
 use crate::namespace::SchemaReference;
@@ -51,13 +52,13 @@ impl SchemaReference {
 ///
 /// # Errors
 /// The outer one is that of `read`; the inner one names a missing schema or an exceeded limit.
-pub fn referenced<E>(
+pub fn load_referenced<E>(
     text: &str,
     mut read: impl FnMut(&SchemaReference) -> Result<Option<String>, E>,
 ) -> Result<Result<StoredTexts, Rejection>, E> {
     let (mut found, mut bytes) = (StoredTexts::new(), 0);
-    let mut open = references(text);
-    while let Some(reference) = open.pop() {
+    let mut pending = references(text);
+    while let Some(reference) = pending.pop() {
         if found.contains_key(&reference) {
             continue;
         }
@@ -74,7 +75,7 @@ pub fn referenced<E>(
                 ),
             }));
         }
-        open.extend(references(&text));
+        pending.extend(references(&text));
         found.insert(reference, text);
     }
     Ok(Ok(found))
@@ -84,17 +85,17 @@ pub fn referenced<E>(
 pub fn references(text: &str) -> Vec<SchemaReference> {
     let document = Json::parse(without_bom(text));
     let mut found = Vec::new();
-    let mut open: Vec<&Json<'_>> = document.iter().collect();
-    while let Some(json) = open.pop() {
+    let mut pending: Vec<&Json<'_>> = document.iter().collect();
+    while let Some(json) = pending.pop() {
         match &json.node {
             JsonNode::Plain | JsonNode::Text(_) => {}
-            JsonNode::Array(items) => open.extend(items),
+            JsonNode::Array(items) => pending.extend(items),
             JsonNode::Object(members) => {
                 for (name, member) in members {
                     if let ("$ref" | "$dynamicRef", JsonNode::Text(uri)) = (name.as_ref(), &member.node) {
                         found.extend(SchemaReference::from_uri(uri));
                     }
-                    open.push(member);
+                    pending.push(member);
                 }
             }
         }

@@ -121,17 +121,17 @@ impl ConfigValue {
             Some(b'n') => ValueType::Null,
             Some(_) | None => ValueType::Number,
         };
-        Self::checked(value_type, canonical.into_bytes())
+        Self::new_checked(value_type, canonical.into_bytes())
     }
 
     /// A string value.
     pub fn from_text(text: &str) -> Result<Self, ValueError> {
-        Self::checked(ValueType::String, text.as_bytes().to_vec())
+        Self::new_checked(ValueType::String, text.as_bytes().to_vec())
     }
 
     /// A binary value.
     pub fn from_bytes(bytes: Vec<u8>) -> Result<Self, ValueError> {
-        Self::checked(ValueType::Binary, bytes)
+        Self::new_checked(ValueType::Binary, bytes)
     }
 
     /// A binary value from standard base64.
@@ -148,11 +148,12 @@ impl ConfigValue {
     /// The address of a secret kept elsewhere.
     pub fn from_reference(text: &str) -> Result<Self, ValueError> {
         let limit = Self::MAX_REFERENCE_BYTES;
-        let places = ["vault://", "keyvault://", "k8s://secret/", "env://"];
-        let place = places.iter().find_map(|place| text.strip_prefix(place));
-        let is_address = place.is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_graphic()));
-        if is_address && text.len() <= limit {
-            return Self::checked(ValueType::SecretRef, text.as_bytes().to_vec());
+        let schemes = ["vault://", "keyvault://", "k8s://secret/", "env://"];
+        let location = schemes.iter().find_map(|location| text.strip_prefix(location));
+        let is_valid =
+            location.is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_graphic()));
+        if is_valid && text.len() <= limit {
+            return Self::new_checked(ValueType::SecretRef, text.as_bytes().to_vec());
         }
         Err(ValueError::BadReference { limit })
     }
@@ -161,20 +162,26 @@ impl ConfigValue {
     ///
     /// # Errors
     /// If the value is protected already.
-    pub fn keyed(self, key_id: &str, digest: Digest) -> Result<Self, ValueError> {
+    pub fn with_keyed_digest(self, key_id: &str, digest: Digest) -> Result<Self, ValueError> {
         let stored = self.canonical.clone();
-        self.protected(stored, key_id, digest, false)
+        self.with_protection(stored, key_id, digest, false)
     }
 
     /// The same value sealed: `envelope` instead of its bytes.
     ///
     /// # Errors
     /// If the value is protected already, or the envelope is larger than a value and its envelope may be.
-    pub fn sealed(self, envelope: Vec<u8>, key_id: &str, digest: Digest) -> Result<Self, ValueError> {
-        self.protected(envelope, key_id, digest, true)
+    pub fn with_envelope(self, envelope: Vec<u8>, key_id: &str, digest: Digest) -> Result<Self, ValueError> {
+        self.with_protection(envelope, key_id, digest, true)
     }
 
-    fn protected(self, stored: Vec<u8>, key_id: &str, digest: Digest, is_sealed: bool) -> Result<Self, ValueError> {
+    fn with_protection(
+        self,
+        stored: Vec<u8>,
+        key_id: &str,
+        digest: Digest,
+        is_sealed: bool,
+    ) -> Result<Self, ValueError> {
         if self.protection.is_some() {
             return Err(ValueError::Malformed("the value is protected already".to_owned()));
         }
@@ -213,11 +220,11 @@ impl ConfigValue {
             return Self::from_stored(value_type, stored);
         };
         let plain = if protection.is_sealed {
-            Self::checked(value_type, Vec::new())?
+            Self::new_checked(value_type, Vec::new())?
         } else {
             Self::from_stored(value_type, stored.clone())?
         };
-        plain.protected(stored, &protection.key_id, protection.digest, protection.is_sealed)
+        plain.with_protection(stored, &protection.key_id, protection.digest, protection.is_sealed)
     }
 
     /// Rebuilds an ordinary value from its stored parts; the bytes must be canonical for the type.
@@ -225,17 +232,17 @@ impl ConfigValue {
         match value_type {
             ValueType::Binary => Self::from_bytes(canonical),
             ValueType::String => match String::from_utf8(canonical) {
-                Ok(text) => Self::checked(value_type, text.into_bytes()),
+                Ok(text) => Self::new_checked(value_type, text.into_bytes()),
                 Err(_) => Err(ValueError::Malformed("text is not UTF-8".to_owned())),
             },
             ValueType::SecretRef => Self::from_reference(&String::from_utf8_lossy(&canonical)),
             ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
-                Self::checked(value_type, canonical)
+                Self::new_checked(value_type, canonical)
             }
         }
     }
 
-    fn checked(value_type: ValueType, canonical: Vec<u8>) -> Result<Self, ValueError> {
+    fn new_checked(value_type: ValueType, canonical: Vec<u8>) -> Result<Self, ValueError> {
         check_size(canonical.len())?;
         Ok(Self {
             value_type,

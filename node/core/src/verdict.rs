@@ -47,8 +47,8 @@ pub struct ValidatedViews {
     /// What that covers.
     pub read: ReadSet,
     /// The descendants that the change reaches in ways that only parsed values show.
-    #[serde(default, skip_serializing_if = "Reach::is_empty")]
-    pub reach: Reach,
+    #[serde(default, skip_serializing_if = "OverrideImpact::is_empty")]
+    pub reach: OverrideImpact,
     /// True if a violation is about an immutable or encrypted key, for which undo has no exception. The list of violations may
     /// be cut short, or not say so.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -70,7 +70,7 @@ pub struct ReadSet {
 /// Descendants that a change reaches although they have values of their own.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-pub struct Reach {
+pub struct OverrideImpact {
     /// Those with a value that a final key starts or stops to override, under any spelling.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub overridden: BTreeSet<NamespacePath>,
@@ -79,7 +79,7 @@ pub struct Reach {
     pub merged: BTreeSet<NamespacePath>,
 }
 
-impl Reach {
+impl OverrideImpact {
     pub(crate) fn is_empty(&self) -> bool {
         self.overridden.is_empty() && self.merged.is_empty()
     }
@@ -92,7 +92,7 @@ impl Reach {
 
 impl Verdict {
     /// What the schemas say about `key`, which is one of those validated.
-    pub fn rules_of(&self, key: &ConfigKey) -> &KeyRules {
+    pub fn rules_for(&self, key: &ConfigKey) -> &KeyRules {
         self.key_rules.get(key).unwrap_or(&self.rules)
     }
 }

@@ -1,9 +1,9 @@
 //! Webhook targets of a namespace, and which of them an event is delivered to.
 
+mod address_class;
 mod delivery;
 mod headers;
 mod health;
-mod reach;
 mod url;
 
 use std::collections::BTreeSet;
@@ -13,10 +13,11 @@ use strum::VariantArray;
 
 use crate::ids::{NamespacePath, Timestamp, text_conversions};
 
+pub use crate::compat::webhook::*;
+pub use address_class::{AddressClass, Network, NotANetwork, classify};
 pub use delivery::{Delivery, DeliveryResult, DeliveryState, FailureCause};
 pub use headers::WebhookHeaders;
 pub use health::{TargetHealth, TargetState};
-pub use reach::{Network, NotANetwork, Reach, classify};
 pub use url::{WebhookHost, WebhookUrl};
 
 /// Why a webhook target was refused; names the limit that was broken.
@@ -253,10 +254,10 @@ pub fn deliveries_for<'a>(
 ) -> Vec<Delivery> {
     let mut deliveries = Vec::new();
     for (distance, (namespace, targets)) in lineage.into_iter().enumerate() {
-        let wanted = targets
+        let subscribed = targets
             .iter()
             .filter(|target| (distance == 0 || target.recursive) && target.wants(event));
-        deliveries.extend(wanted.map(|target| Delivery::due(namespace, &target.name, event, event_id, at)));
+        deliveries.extend(subscribed.map(|target| Delivery::new(namespace, &target.name, event, event_id, at)));
     }
     deliveries
 }

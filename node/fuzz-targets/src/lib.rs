@@ -245,7 +245,7 @@ fn judged(holding: &Holding, key: &ConfigKey, alone: &NamespaceObject, among: &N
                 .all(|violation| is_short(&violation.pointer) && is_short(&violation.message))
         );
         let inside = |violation: &Violation| violation.pointer.starts_with("/a/");
-        assert!(!rules.hidden() || !list.iter().any(inside));
+        assert!(!rules.is_hidden() || !list.iter().any(inside));
     }
     // Such rules look at the change, not at the state.
     let is_of_state = !rules.immutable && rules.deprecated.is_none();

@@ -1,11 +1,7 @@
 //! An issuer under the control of a test: a real https server that signs tokens, rotates its keys, goes away, answers
 //! rubbish, or is slow.
 
-#![expect(
-    missing_docs,
-    clippy::missing_panics_doc,
-    reason = "test support: a panic is how a test fails"
-)]
+#![expect(clippy::missing_panics_doc, reason = "test support: a panic is how a test fails")]
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -172,7 +172,7 @@ fn violation(
     rules: &KeyRules,
 ) -> Violation {
     let (pointer, message) = match pointer.get(1..).and_then(|rest| rest.split('/').next()) {
-        Some(key) if rules.hidden() => (
+        Some(key) if rules.is_hidden() => (
             format!("/{key}"),
             format!("does not satisfy {keyword}; the value is hidden"),
         ),

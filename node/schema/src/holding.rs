@@ -70,7 +70,7 @@ impl Holding {
 
     /// True if some key is encrypted or sensitive.
     pub fn has_secrets(&self) -> bool {
-        self.schemas.iter().any(|schema| schema.any_rule(KeyRules::hidden))
+        self.schemas.iter().any(|schema| schema.any_rule(KeyRules::is_hidden))
     }
 
     /// True if some key is deprecated.

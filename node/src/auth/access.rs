@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use confman_core::access::{Action, Role, allows};
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::{ConfigNamespace, inherited};
+use confman_core::namespace::{ConfigNamespace, inheritance_chain};
 
 use super::known::Known;
 
@@ -55,7 +55,7 @@ pub fn layers(namespaces: &Namespaces, path: &NamespacePath) -> Vec<NamespacePat
     let lineage = path
         .lineage()
         .filter_map(|place| namespaces.get(place).map(Arc::as_ref));
-    inherited(lineage).map(|layer| layer.path.clone()).collect()
+    inheritance_chain(lineage).map(|layer| layer.path.clone()).collect()
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use arc_swap::ArcSwap;
 use confman_api::key_form::RANDOM_BYTES;
 use confman_api::limits;
-use confman_core::api_key::KeyState;
+use confman_core::api_key::InactiveKeyError;
 use confman_core::digest::Digest;
 use confman_core::principal::{Actor, Principal};
 use subtle::ConstantTimeEq as _;
@@ -33,7 +33,7 @@ pub enum KeyError {
     Unknown,
     /// It was one.
     #[error(transparent)]
-    Ended(#[from] KeyState),
+    Ended(#[from] InactiveKeyError),
 }
 
 /// Digest of each key, and whose it is.

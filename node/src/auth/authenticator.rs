@@ -215,7 +215,7 @@ impl Authenticator {
     pub async fn authenticate(&self, credential: &Credential) -> Result<Arc<Known>, LoginError> {
         match credential {
             Credential::ApiKey(text) => Ok(self.look_up(text).and_then(|key| self.admit(&key))?),
-            Credential::Bearer(text) if LoginToken::is_one(text) => {
+            Credential::Bearer(text) if LoginToken::is_login_token(text) => {
                 let holder = kubernetes::authenticate(text, self.directory.as_ref(), now())?;
                 Ok(person(&self.in_force().identity, holder))
             }

@@ -60,7 +60,7 @@ impl Credential {
     /// The token, if this is a Kubernetes login.
     pub fn login_token(&self) -> Option<&str> {
         match self {
-            Self::Bearer(text) if LoginToken::is_one(text) => Some(text),
+            Self::Bearer(text) if LoginToken::is_login_token(text) => Some(text),
             Self::Bearer(_) | Self::ApiKey(_) | Self::ClientCertificate(_) | Self::Courier => None,
         }
     }

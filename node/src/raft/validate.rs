@@ -20,7 +20,7 @@ use confman_core::access::Action;
 use confman_core::apply::dry_run;
 use confman_core::effect::Edit;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
-use confman_core::namespace::{ConfigNamespace, each, may};
+use confman_core::namespace::{ConfigNamespace, is_authorized, iter_lineage};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
 use confman_core::proposal::{Command, DeclareNamespace, DescribeEntry, Proposal, PutNamespace};
@@ -327,8 +327,8 @@ impl Judge {
         verdict: Option<&Verdict>,
     ) -> Result<(), JudgeError> {
         let Some(rules) = verdict
-            .map(|verdict| verdict.rules_of(key))
-            .filter(|rules| rules.hidden())
+            .map(|verdict| verdict.rules_for(key))
+            .filter(|rules| rules.is_hidden())
         else {
             return Ok(());
         };
@@ -351,5 +351,11 @@ impl Judge {
 
 /// Without an `actor`, a refusal goes into an object's status or the log, so it may name no descendant.
 fn may_read(view: &SnapshotView<'_>, actor: Option<&Actor>, path: &NamespacePath) -> bool {
-    actor.is_some_and(|actor| may(each(&lineage(view.namespaces(), path)), actor, Action::ReadPublished))
+    actor.is_some_and(|actor| {
+        is_authorized(
+            iter_lineage(&lineage(view.namespaces(), path)),
+            actor,
+            Action::ReadPublished,
+        )
+    })
 }

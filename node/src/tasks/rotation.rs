@@ -8,7 +8,7 @@ use std::time::Duration;
 use confman_core::causes::with_causes;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
-use confman_core::namespace::{each, schema_lineage};
+use confman_core::namespace::{iter_lineage, schema_lineage};
 use confman_core::proposal::{Command, NoteRotation};
 use confman_core::state::StateView as _;
 use confman_schema::{Holding, SchemaCache};
@@ -172,7 +172,7 @@ impl Rotation {
     fn holding(&self, namespaces: &NamespaceMap, path: &NamespacePath) -> Result<Holding, ReadError> {
         let lineage = lineage(namespaces, path);
         let mut schemas = Vec::new();
-        for namespace in schema_lineage(each(&lineage)) {
+        for namespace in schema_lineage(iter_lineage(&lineage)) {
             let Some(text) = self.inner.state.read(|view| own_text(view, namespace))? else {
                 continue;
             };

@@ -75,7 +75,7 @@ impl Schedule {
         let mut due = BTreeMap::<_, Vec<_>>::new();
         for (id, waiting) in &mut self.0 {
             let lineage = lineage(view.namespaces(), &waiting.namespace);
-            let is_held = waiting.is_for_values && Hold::of(waiting.publish_at, &lineage, time).is_some();
+            let is_held = waiting.is_for_values && Hold::find(waiting.publish_at, &lineage, time).is_some();
             if waiting.is_manual || waiting.retry_at > Some(instant) || is_held {
                 continue;
             }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use confman_core::apply::Applied;
+use confman_core::apply::Transition;
 use confman_core::audit::AuditEvent;
 use confman_core::state::Change;
 use confman_store::ApplyStep;
@@ -81,7 +81,7 @@ impl Applies {
         }
     }
 
-    fn count_events(&self, applied: &Applied) -> u32 {
+    fn count_events(&self, applied: &Transition) -> u32 {
         let mut count = 0;
         for change in &applied.changes {
             if let Change::AppendAudit(event) = change {

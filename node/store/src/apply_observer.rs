@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 use std::time::Instant;
 
-use confman_core::apply::Applied;
+use confman_core::apply::Transition;
 use confman_core::ids::LogPosition;
 use confman_core::proposal::Command;
 
@@ -17,7 +17,7 @@ pub enum ApplyStep<'a> {
         /// The command.
         command: &'a Command,
         /// What they decided.
-        applied: &'a Applied,
+        applied: &'a Transition,
         /// When they began.
         started: Instant,
     },

@@ -27,7 +27,7 @@ mod live;
 mod namespace;
 mod principal;
 mod proposal;
-#[allow(missing_docs, unreachable_pub, clippy::pedantic, reason = "generated")]
+#[allow(unreachable_pub, clippy::pedantic, reason = "generated")]
 mod proto {
     include!(concat!(env!("OUT_DIR"), "/confman.storage.v1.rs"));
 }

@@ -85,7 +85,7 @@ impl Stamper {
             kubernetes_namespace: KUBERNETES_NAMESPACE.to_owned(),
             name: name.to_owned(),
             path: path.clone(),
-            governance_digest: governance_digest(&NamespaceSettings::governed(governance.clone())),
+            governance_digest: governance_digest(&NamespaceSettings::from_governance(governance.clone())),
             previous: None,
             user: user("root"),
             time: confman_node::time::now(),
@@ -97,7 +97,7 @@ impl Stamper {
                 uid: format!("uid-{name}"),
             },
             path,
-            settings: NamespaceSettings::governed(governance),
+            settings: NamespaceSettings::from_governance(governance),
             governance: stamp,
         }
     }

@@ -87,7 +87,7 @@ async fn create(client: &Client, namespace: &NamespacePath, workflow: Option<Wor
     };
     let body = CreateNamespaceBody {
         path: namespace.clone(),
-        settings: NamespaceSettings::governed(governance),
+        settings: NamespaceSettings::from_governance(governance),
     };
     in_force(client.create_namespace(&body).await)
 }
@@ -315,7 +315,7 @@ async fn what_a_program_does_goes_through_the_typed_client() {
     assert_eq!(deleted.version, 2);
     let gone = path("/gone");
     let created = create(program, &gone, None).await;
-    let settings = NamespaceSettings::governed(Governance {
+    let settings = NamespaceSettings::from_governance(Governance {
         owner: Some("platform".to_owned()),
         ..Governance::inherited()
     });

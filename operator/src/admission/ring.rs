@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// A day less than a node takes, so that clocks may differ.
-const LIFE_MS: i64 = StampKey::LONGEST_LIFE_MS - DAY_MS;
+const LIFE_MS: i64 = StampKey::MAX_LIFETIME_MS - DAY_MS;
 /// The next key is made when the last one has so long left.
 const NEXT_MS: i64 = 30 * DAY_MS;
 /// A key signs once clusters have had so long to learn it. The one before has nine days left then, in which what it has signed

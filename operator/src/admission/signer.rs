@@ -201,7 +201,7 @@ pub(super) fn stamped_user(user: &UserInfo, cluster: &Recipient) -> Result<Stamp
     let counts = |group: &&String| {
         let group_subject = Principal::group(group);
         // Such as one with a very long name: no role can be given to it, so it gives no right.
-        if !group_subject.is_read_back() {
+        if !group_subject.round_trips() {
             return false;
         }
         let subject = group_subject.to_string();

@@ -33,7 +33,7 @@ async fn under(governance: Governance) -> World {
     let admins = json!({"rootAdmins": ["user:platform", "key:reader"]});
     let world = World::bootstrapped(1, admins).await;
     let teams = NamespacePath::parse("/teams").expect("a path");
-    let settings = NamespaceSettings::governed(governance);
+    let settings = NamespaceSettings::from_governance(governance);
     let made = world.http().set_namespace(&teams, &settings, None).await;
     assert!(matches!(made, Ok(Governed::InForce(_))), "{made:?}");
     world.declare_payments(json!({})).await;

@@ -27,7 +27,7 @@ pub fn settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldEr
         description: spec.description.clone(),
         labels: super::projection::labels(spec)?,
         webhooks: super::webhook::webhooks(spec)?,
-        ..NamespaceSettings::governed(governance(spec)?)
+        ..NamespaceSettings::from_governance(governance(spec)?)
     })
 }
 
@@ -54,7 +54,7 @@ fn governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldError> {
     let mut roles = spec.roles.as_ref().map(roles).transpose()?.unwrap_or_default();
     if !spec.projections.is_empty() {
         // What the operator writes into ConfigMaps it must read, and whoever governs agrees to that like to any reader.
-        roles.entry(Role::Viewer).or_default().insert(Principal::courier());
+        roles.entry(Role::Viewer).or_default().insert(Principal::operator());
     }
     let workflow = spec.workflow.as_ref();
     Ok(Governance {
@@ -287,7 +287,7 @@ mod tests {
         );
         let readers = with.roles.get(&Role::Viewer).expect("there are readers");
         assert_eq!(readers.len(), 2);
-        assert!(readers.contains(&Principal::courier()));
+        assert!(readers.contains(&Principal::operator()));
     }
 
     #[test]

@@ -33,7 +33,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
             "give either key and operation, or changes",
         ));
     };
-    let changes = RequestSpec::of_changes(spec.namespace_ref.name.clone(), changes);
+    let changes = RequestSpec::from_changes(spec.namespace_ref.name.clone(), changes);
     let changes = changes.ok_or_else(|| FieldError::new("spec.changes", "it is empty"))?;
     let duplicates: Vec<&str> = changes.duplicate_keys().into_iter().map(ConfigKey::as_str).collect();
     if !duplicates.is_empty() {

@@ -2,7 +2,7 @@
 
 use confman_api::digest::Digest;
 use confman_api::webhook::{
-    Reach, SecretSource, TargetName, WebhookEvent, WebhookFormat, WebhookHeaders, WebhookHost, WebhookTarget,
+    AddressClass, SecretSource, TargetName, WebhookEvent, WebhookFormat, WebhookHeaders, WebhookHost, WebhookTarget,
     WebhookUrl, classify,
 };
 use confman_crds::{ConfigNamespaceSpec, Webhook, WebhookEvent as EventSpec, WebhookFormat as FormatSpec};
@@ -52,12 +52,14 @@ fn public_url(text: &str) -> Result<WebhookUrl, String> {
     let url = WebhookUrl::parse(text).map_err(|error| error.to_string())?;
     match url.host() {
         WebhookHost::Address(address) => match classify(address).1 {
-            Reach::Public => Ok(url),
-            Reach::Internal => Err(format!(
+            AddressClass::Public => Ok(url),
+            AddressClass::Internal => Err(format!(
                 "{address} is not a public address; call an internal receiver by its name, and open its network in \
                  spec.webhooks.allow of the ConfmanCluster"
             )),
-            Reach::Loopback | Reach::Never => Err(format!("{address} is not a public address, and cannot be opened")),
+            AddressClass::Loopback | AddressClass::Never => {
+                Err(format!("{address} is not a public address, and cannot be opened"))
+            }
         },
         WebhookHost::Name("localhost") => Err("localhost is not a public address, and cannot be opened".to_owned()),
         WebhookHost::Name(_) => Ok(url),

@@ -10,7 +10,7 @@ use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::digest::Digest;
 use confman_core::ids::NamespacePath;
 use confman_testing::acts::any_history;
-use confman_testing::alter::{Altered, edits, moves, rechained, with_its_hash};
+use confman_testing::alter::{TamperedExport, edits, moves, rechained, rehash};
 use confman_testing::builders::{UNREVIEWED, cluster_id, governance, path, seconds, spec, workflow};
 use confman_testing::world::World;
 use confman_testing::{acts, history};
@@ -18,7 +18,7 @@ use proptest::prelude::*;
 
 /// The export of `world` with the events that `is_shown`.
 fn export(world: &World, is_shown: impl Fn(&AuditEvent) -> bool) -> Vec<String> {
-    let (events, head) = (world.state.audit(), world.head());
+    let (events, head) = (world.state.audit(), world.audit_head());
     let hidden = events.iter().filter(|event| !is_shown(event)).count() as u64;
     let begin = AuditLine::Begin(AuditBegin {
         format: AuditBegin::FORMAT,
@@ -89,7 +89,7 @@ fn convinced(report: &Report) {
     assert!(report.has_end);
 }
 
-fn objected(altered: &Altered) {
+fn objected(altered: &TamperedExport) {
     let report = judge(&altered.lines, None);
     assert!(!report.objections.is_empty(), "{} is not seen", altered.what);
 }
@@ -129,7 +129,7 @@ fn a_partial_export_convinces_and_what_is_altered_in_it_is_seen() {
 #[test]
 fn what_is_missing_at_the_end_is_seen_by_the_last_line_or_by_a_noted_head() {
     let lines = whole();
-    let head = world().head();
+    let head = world().audit_head();
     let anchor = Anchor {
         count: head.count,
         hash: head.hash.to_string(),
@@ -188,7 +188,7 @@ fn forged(lines: &[String], mut change: impl FnMut(&mut serde_json::Value) -> bo
             index = at;
             event["seq"] = seq.into();
             event["id"] = format!("evt_{index}_{seq}").into();
-            event = with_its_hash(event);
+            event = rehash(event);
         }
         kept.push(event.to_string());
     }

@@ -66,7 +66,7 @@ impl ActorType {
     pub fn of(principal: &Principal) -> Self {
         match principal.kind {
             PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => Self::Service,
-            PrincipalKind::User if *principal == Principal::courier() || *principal == Principal::nodes() => {
+            PrincipalKind::User if *principal == Principal::operator() || *principal == Principal::nodes() => {
                 Self::System
             }
             PrincipalKind::User | PrincipalKind::Group => Self::User,

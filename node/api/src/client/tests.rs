@@ -198,7 +198,7 @@ fn back() -> RollbackBody {
 }
 
 fn settings() -> NamespaceSettings {
-    NamespaceSettings::governed(Governance::inherited())
+    NamespaceSettings::from_governance(Governance::inherited())
 }
 
 fn everything(namespace: NamespacePath) -> WatchOptions {

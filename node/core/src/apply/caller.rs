@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
-use crate::namespace::{Channel, each, effective_workflow};
+use crate::namespace::{Channel, effective_workflow, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::stamp::StampedUser;
 use crate::state::StateView;
 
-use super::context::{Context, Lineage, Step, Stop, check_user};
+use super::context::{ApplyError, ApplyResult, Context, Lineage, check_stamped_user};
 
 /// One acting person or machine.
 #[derive(Clone)]
@@ -44,8 +44,8 @@ impl Caller {
 
 impl<V: StateView> Context<'_, V> {
     /// The user of a stamp that `key_id` signed. Verify the stamp first.
-    pub(crate) fn stamped(&self, user: &StampedUser, key_id: &str) -> Result<Caller, Rejection> {
-        check_user(user, self.cluster()?.version)?;
+    pub(crate) fn stamped_caller(&self, user: &StampedUser, key_id: &str) -> Result<Caller, Rejection> {
+        check_stamped_user(user, self.cluster()?.version)?;
         let actor = user.actor();
         Ok(Caller {
             login: actor.principal.clone(),
@@ -56,10 +56,10 @@ impl<V: StateView> Context<'_, V> {
     }
 
     /// A caller that the proposer has authenticated, about to write at `namespace`.
-    pub(crate) fn authenticated(&self, actor: &Actor, namespace: &NamespacePath) -> Step<Caller, V> {
+    pub(crate) fn authenticated_caller(&self, actor: &Actor, namespace: &NamespacePath) -> ApplyResult<Caller, V> {
         let identity = &self.cluster()?.identity;
         if actor.principal.kind == PrincipalKind::ApiKey {
-            self.check_key(&actor.principal, namespace)?;
+            self.check_api_key(&actor.principal, namespace)?;
         }
         Ok(Caller {
             login: actor.principal.clone(),
@@ -71,20 +71,20 @@ impl<V: StateView> Context<'_, V> {
 
     /// A key that the cluster keeps may have ended since the proposer looked. One that it does not keep is known to the
     /// nodes by a file.
-    fn check_key(&self, principal: &Principal, namespace: &NamespacePath) -> Step<(), V> {
-        let Some(key) = self.view.api_key(&principal.name).map_err(Stop::Fault)? else {
+    fn check_api_key(&self, principal: &Principal, namespace: &NamespacePath) -> ApplyResult<(), V> {
+        let Some(key) = self.view.api_key(&principal.name).map_err(ApplyError::Storage)? else {
             return Ok(());
         };
-        let refused = |detail: String| Rejection::KeyNotAccepted {
+        let reject = |detail: String| Rejection::KeyNotAccepted {
             principal: principal.clone(),
             detail,
         };
-        key.check(self.time).map_err(|state| refused(state.to_string()))?;
+        key.check(self.time).map_err(|error| reject(error.to_string()))?;
         if key.scope.read_only {
-            Err(refused("it is for reading only".to_owned()))?;
+            Err(reject("it is for reading only".to_owned()))?;
         }
         if !key.scope.covers(namespace) {
-            Err(refused(format!("its scope does not cover {namespace}")))?;
+            Err(reject(format!("its scope does not cover {namespace}")))?;
         }
         Ok(())
     }
@@ -93,9 +93,9 @@ impl<V: StateView> Context<'_, V> {
 /// Refuses a channel that the namespace has closed; where nothing is said about channels, the caller's is open if
 /// `by_default`: people ask and review from where the namespace is managed, and what takes effect at once may come from
 /// anywhere.
-pub(crate) fn check_channel(lineage: &Lineage, caller: &Caller, by_default: bool) -> Result<(), Rejection> {
-    let said = effective_workflow(each(lineage)).channels;
-    let is_open = said.map_or(by_default, |channels| channels.are_open_to(caller.channel));
+pub(crate) fn check_channel(lineage: &Lineage, caller: &Caller, open_by_default: bool) -> Result<(), Rejection> {
+    let configured = effective_workflow(iter_lineage(lineage)).channels;
+    let is_open = configured.map_or(open_by_default, |channels| channels.are_open_to(caller.channel));
     if is_open {
         return Ok(());
     }

@@ -9,10 +9,10 @@ mod request;
 use crate::proposal::Command;
 use crate::state::StateView;
 
-use super::Accepted;
-use super::context::{Context, Step};
+use super::StateUpdate;
+use super::context::{ApplyResult, Context};
 
-pub(super) fn run<V: StateView>(context: &Context<'_, V>, command: &Command) -> Step<Accepted, V> {
+pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command) -> ApplyResult<StateUpdate, V> {
     match command {
         Command::InitialiseCluster(command) => cluster::initialise_cluster::apply(context, command),
         Command::RegisterStampKey(command) => access::register_stamp_key::apply(context, command),

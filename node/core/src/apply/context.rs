@@ -9,7 +9,7 @@ use crate::cluster::{ClusterRecord, StampKey};
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, Version, VersionHead};
 use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
-use crate::namespace::{ConfigNamespace, each, may};
+use crate::namespace::{ConfigNamespace, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
 use crate::proposal::Proposal;
@@ -21,14 +21,14 @@ use crate::state::StateView;
 const MAX_KUBERNETES_NAME_BYTES: usize = 253;
 
 /// Why a command ends early.
-pub(crate) enum Stop<E> {
+pub(crate) enum ApplyError<E> {
     /// The rules say no.
     Rejected(Rejection),
     /// The state could not be read; the node must stop.
-    Fault(E),
+    Storage(E),
 }
 
-impl<E> From<Rejection> for Stop<E> {
+impl<E> From<Rejection> for ApplyError<E> {
     fn from(rejection: Rejection) -> Self {
         Self::Rejected(rejection)
     }
@@ -39,7 +39,7 @@ pub(crate) struct Context<'a, V: StateView> {
     /// The state before this entry.
     pub(crate) view: &'a V,
     /// Term and index of this entry.
-    pub(crate) at: LogPosition,
+    pub(crate) position: LogPosition,
     /// The proposal's time, or the last event's if that is later: time never runs back.
     pub(crate) time: Timestamp,
     /// Trace of the call that caused it.
@@ -56,14 +56,14 @@ pub(crate) struct Context<'a, V: StateView> {
 pub(crate) type Lineage = [Arc<ConfigNamespace>];
 
 /// The usual answer of a step of a command.
-pub(crate) type Step<T, V> = Result<T, Stop<<V as StateView>::Error>>;
+pub(crate) type ApplyResult<T, V> = Result<T, ApplyError<<V as StateView>::Error>>;
 
 impl<'a, V: StateView> Context<'a, V> {
-    pub(crate) fn new(view: &'a V, at: LogPosition, proposal: &Proposal) -> Result<Self, V::Error> {
+    pub(crate) fn new(view: &'a V, position: LogPosition, proposal: &Proposal) -> Result<Self, V::Error> {
         let audit_head = view.audit_head()?;
         Ok(Self {
             view,
-            at,
+            position,
             time: proposal.proposed_at.max(audit_head.time),
             trace_id: proposal.trace_id.clone(),
             audit_head,
@@ -73,31 +73,31 @@ impl<'a, V: StateView> Context<'a, V> {
     }
 
     /// The cluster record, if there is one.
-    pub(crate) fn known_cluster(&self) -> Option<&ClusterRecord> {
+    pub(crate) fn cluster_if_initialised(&self) -> Option<&ClusterRecord> {
         self.cluster.as_deref()
     }
 
     /// The cluster record.
     pub(crate) fn cluster(&self) -> Result<&ClusterRecord, Rejection> {
-        self.known_cluster().ok_or(Rejection::ClusterNotInitialised)
+        self.cluster_if_initialised().ok_or(Rejection::ClusterNotInitialised)
     }
 
     /// One namespace, if it exists.
-    pub(crate) fn namespace(&self, path: &NamespacePath) -> Step<Option<Arc<ConfigNamespace>>, V> {
-        self.view.namespace(path).map_err(Stop::Fault)
+    pub(crate) fn namespace(&self, path: &NamespacePath) -> ApplyResult<Option<Arc<ConfigNamespace>>, V> {
+        self.view.namespace(path).map_err(ApplyError::Storage)
     }
 
     /// The namespace at `path`, if it exists, and every existing ancestor, nearest first. The last one is `/`.
-    pub(crate) fn lineage(&self, path: &NamespacePath) -> Step<Vec<Arc<ConfigNamespace>>, V> {
+    pub(crate) fn lineage(&self, path: &NamespacePath) -> ApplyResult<Vec<Arc<ConfigNamespace>>, V> {
         let mut lineage = Vec::new();
-        for place in path.self_and_ancestors() {
-            lineage.extend(self.namespace(&place)?);
+        for ancestor in path.self_and_ancestors() {
+            lineage.extend(self.namespace(&ancestor)?);
         }
         Ok(lineage)
     }
 
     /// The lineage of `path`, which must exist.
-    pub(crate) fn existing_lineage(&self, path: &NamespacePath) -> Step<Vec<Arc<ConfigNamespace>>, V> {
+    pub(crate) fn existing_lineage(&self, path: &NamespacePath) -> ApplyResult<Vec<Arc<ConfigNamespace>>, V> {
         let lineage = self.lineage(path)?;
         if lineage.first().is_some_and(|nearest| nearest.path == *path) {
             return Ok(lineage);
@@ -108,58 +108,66 @@ impl<'a, V: StateView> Context<'a, V> {
     }
 
     /// One key, if it ever had a version.
-    pub(crate) fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<Option<ConfigEntry>, V> {
-        self.view.entry(namespace, key).map_err(Stop::Fault)
+    pub(crate) fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<Option<ConfigEntry>, V> {
+        self.view.entry(namespace, key).map_err(ApplyError::Storage)
     }
 
     /// The same of a key whose live version has the number `live`, 0 for none.
-    pub(crate) fn entry_of(
+    pub(crate) fn entry_with_live_version(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         live: u64,
-    ) -> Step<Option<ConfigEntry>, V> {
+    ) -> ApplyResult<Option<ConfigEntry>, V> {
         let described = self.described_entry(namespace, key)?;
         Ok(described.or_else(|| (live > 0).then(|| ConfigEntry::plain(namespace, key, live))))
     }
 
     /// One key, if there is more to say of it than which version is live.
-    pub(crate) fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<Option<ConfigEntry>, V> {
-        self.view.described_entry(namespace, key).map_err(Stop::Fault)
+    pub(crate) fn described_entry(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+    ) -> ApplyResult<Option<ConfigEntry>, V> {
+        self.view.described_entry(namespace, key).map_err(ApplyError::Storage)
     }
 
     /// The live version of a key.
-    pub(crate) fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<Option<VersionHead>, V> {
-        self.view.live_head(namespace, key).map_err(Stop::Fault)
+    pub(crate) fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<Option<VersionHead>, V> {
+        self.view.live_head(namespace, key).map_err(ApplyError::Storage)
     }
 
     /// Number of the last version of a key, a deletion counted; 0 before the first. Unlike the live one it never comes back.
-    pub(crate) fn last_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Step<u64, V> {
+    pub(crate) fn last_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<u64, V> {
         let entry = self.entry(namespace, key)?;
         Ok(entry.map_or(0, |entry| entry.last_version))
     }
 
     /// One publish request.
-    pub(crate) fn request(&self, id: &RequestId) -> Step<PublishRequest, V> {
-        let request = self.view.request(id).map_err(Stop::Fault)?;
+    pub(crate) fn request(&self, id: &RequestId) -> ApplyResult<PublishRequest, V> {
+        let request = self.view.request(id).map_err(ApplyError::Storage)?;
         Ok(request.ok_or_else(|| Rejection::RequestNotFound { request_id: id.clone() })?)
     }
 
     /// Verifies that a key of this cluster signed `stamp`, that the key has not ended, and that the stamp speaks of this
     /// cluster. What else the statement binds is for the command to compare.
-    pub(crate) fn verify<S: Statement>(&self, stamp: &Signed<S>, cluster_of: impl Fn(&S) -> &ClusterId) -> Step<(), V> {
+    pub(crate) fn verify_stamp<S: Statement>(
+        &self,
+        stamp: &Signed<S>,
+        cluster_of: impl Fn(&S) -> &ClusterId,
+    ) -> ApplyResult<(), V> {
         let cluster = self.cluster()?;
-        let key = self.view.stamp_key(&stamp.key_id).map_err(Stop::Fault)?;
+        let key = self.view.stamp_key(&stamp.key_id).map_err(ApplyError::Storage)?;
         let key = key.ok_or_else(|| Rejection::UnknownStampKey {
             key_id: stamp.key_id.clone(),
         })?;
-        self.check_not_ended(&key)?;
+        self.check_key_not_expired(&key)?;
         stamp.verify(&key).map_err(|error| invalid_stamp(error.to_string()))?;
-        bound("cluster", cluster_of(&stamp.statement), &cluster.cluster_id)?;
+        check_stamp_field("cluster", cluster_of(&stamp.statement), &cluster.cluster_id)?;
         Ok(())
     }
 
-    fn check_not_ended(&self, key: &StampKey) -> Result<(), Rejection> {
+    fn check_key_not_expired(&self, key: &StampKey) -> Result<(), Rejection> {
         if self.time > key.not_after {
             return Err(Rejection::StampKeyExpired {
                 key_id: key.key_id.clone(),
@@ -170,25 +178,30 @@ impl<'a, V: StateView> Context<'a, V> {
 }
 
 /// Refuses what the roles of `actor` in the first namespace of `lineage` do not allow; `at` is for the message.
-pub(crate) fn check_may(actor: &Actor, action: Action, lineage: &Lineage, at: &NamespacePath) -> Result<(), Rejection> {
-    if may(each(lineage), actor, action) {
+pub(crate) fn authorize(
+    actor: &Actor,
+    action: Action,
+    lineage: &Lineage,
+    path: &NamespacePath,
+) -> Result<(), Rejection> {
+    if is_authorized(iter_lineage(lineage), actor, action) {
         return Ok(());
     }
     Err(Rejection::Forbidden {
         principal: actor.principal.clone(),
         action,
-        namespace: at.clone(),
+        namespace: path.clone(),
     })
 }
 
 /// The groups of `actor` that give the right to `action`: records keep these and no others.
 pub(crate) fn granting_groups(actor: &Actor, action: Action, lineage: &Lineage) -> BTreeSet<Principal> {
-    let grants = |group: &&Principal| may(each(lineage), &Actor::new((*group).clone()), action);
+    let grants = |group: &&Principal| is_authorized(iter_lineage(lineage), &Actor::new((*group).clone()), action);
     actor.groups.iter().filter(grants).cloned().collect()
 }
 
 /// Refuses a stamped user whose names would not be read back as written, or that has too many groups.
-pub(crate) fn check_user(user: &StampedUser, cluster_version: u16) -> Result<(), Rejection> {
+pub(crate) fn check_stamped_user(user: &StampedUser, cluster_version: u16) -> Result<(), Rejection> {
     let (given, limit) = (user.groups.len(), StampedUser::max_groups(cluster_version));
     if given > limit {
         return Err(invalid_stamp(format!(
@@ -196,7 +209,7 @@ pub(crate) fn check_user(user: &StampedUser, cluster_version: u16) -> Result<(),
         )));
     }
     let actor = user.actor();
-    if !actor.subjects().all(Principal::is_read_back) {
+    if !actor.subjects().all(Principal::round_trips) {
         let limit = Principal::MAX_NAME_BYTES;
         let detail = format!("names of its user and groups must have 1 to {limit} bytes and no control characters");
         return Err(invalid_stamp(detail));
@@ -206,16 +219,20 @@ pub(crate) fn check_user(user: &StampedUser, cluster_version: u16) -> Result<(),
 
 /// Refuses what can be no name in Kubernetes, and could not be told apart from another on disk.
 pub(crate) fn check_kubernetes_name(field: &str, name: &str) -> Result<(), Rejection> {
-    let in_shape = |byte: u8| byte.is_ascii_graphic() && byte != b'/';
-    if (1..=MAX_KUBERNETES_NAME_BYTES).contains(&name.len()) && name.bytes().all(in_shape) {
+    let is_allowed_byte = |byte: u8| byte.is_ascii_graphic() && byte != b'/';
+    if (1..=MAX_KUBERNETES_NAME_BYTES).contains(&name.len()) && name.bytes().all(is_allowed_byte) {
         return Ok(());
     }
     let detail = format!("it must have 1 to {MAX_KUBERNETES_NAME_BYTES} printable ASCII characters other than \"/\"");
-    Err(invalid(field, detail))
+    Err(invalid_field(field, detail))
 }
 
 /// Refuses a stamp that was made for something else.
-pub(crate) fn bound<T: PartialEq + ToString + ?Sized>(what: &str, stamped: &T, actual: &T) -> Result<(), Rejection> {
+pub(crate) fn check_stamp_field<T: PartialEq + ToString + ?Sized>(
+    what: &str,
+    stamped: &T,
+    actual: &T,
+) -> Result<(), Rejection> {
     if stamped == actual {
         return Ok(());
     }
@@ -233,7 +250,7 @@ pub(crate) fn invalid_stamp(detail: String) -> Rejection {
 }
 
 /// A field that breaks a limit.
-pub(crate) fn invalid(field: &str, detail: impl Into<String>) -> Rejection {
+pub(crate) fn invalid_field(field: &str, detail: impl Into<String>) -> Rejection {
     Rejection::InvalidField {
         field: field.to_owned(),
         detail: detail.into(),
@@ -243,17 +260,20 @@ pub(crate) fn invalid(field: &str, detail: impl Into<String>) -> Rejection {
 /// Refuses a text that is too long.
 pub(crate) fn check_length(field: &str, text: Option<&str>, limit: usize) -> Result<(), Rejection> {
     match text.map(str::len) {
-        Some(actual) if actual > limit => Err(invalid(field, format!("it has {actual} bytes, the limit is {limit}"))),
+        Some(actual) if actual > limit => Err(invalid_field(
+            field,
+            format!("it has {actual} bytes, the limit is {limit}"),
+        )),
         Some(_) | None => Ok(()),
     }
 }
 
 /// The full path of a key names a key or a config namespace, never both.
-pub(crate) fn check_names_no_namespace<V: StateView>(
+pub(crate) fn check_key_is_not_namespace<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     key: &ConfigKey,
-) -> Step<(), V> {
+) -> ApplyResult<(), V> {
     let full = namespace.join(key);
     // A key with upper case or a leading underscore is no path, so it clashes with none.
     let Ok(path) = NamespacePath::parse(&full) else {
@@ -271,7 +291,7 @@ pub(crate) fn live_digest(live: Option<&VersionHead>) -> Option<Digest> {
 }
 
 /// A digest that was given must be the one there is.
-pub(crate) fn same_digest(expected: Digest, given: Digest) -> Result<(), Rejection> {
+pub(crate) fn check_digest_matches(expected: Digest, given: Digest) -> Result<(), Rejection> {
     if expected == given {
         return Ok(());
     }
@@ -279,13 +299,16 @@ pub(crate) fn same_digest(expected: Digest, given: Digest) -> Result<(), Rejecti
 }
 
 /// A version that is still there.
-pub(crate) fn retained<V: StateView>(
+pub(crate) fn retained_version<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     key: &crate::ids::ConfigKey,
     number: u64,
-) -> Step<Version, V> {
-    let version = context.view.version(namespace, key, number).map_err(Stop::Fault)?;
+) -> ApplyResult<Version, V> {
+    let version = context
+        .view
+        .version(namespace, key, number)
+        .map_err(ApplyError::Storage)?;
     Ok(version.ok_or_else(|| Rejection::VersionNotFound {
         key: key.clone(),
         version: number,
@@ -293,6 +316,6 @@ pub(crate) fn retained<V: StateView>(
 }
 
 /// The id of a request that no object names: unique, since no two begin in one log entry.
-pub(crate) fn id_of_entry<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {
-    RequestId::parse(&format!("pr-{}", context.at.index)).map_err(|error| invalid("id", error.to_string()))
+pub(crate) fn new_request_id<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {
+    RequestId::parse(&format!("pr-{}", context.position.index)).map_err(|error| invalid_field("id", error.to_string()))
 }

@@ -5,14 +5,14 @@ use crate::cluster::ClusterRecord;
 use crate::cluster_version::EFFECTIVE_VIEWS;
 use crate::effect::{self, Edit, Effect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants, is_protected};
 use crate::entry::Version;
-use crate::namespace::{Channel, each, may};
+use crate::namespace::{Channel, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::state::StateView;
 use crate::verdict::Verdict;
 
 use super::caller::Caller;
-use super::context::{Context, Lineage, Step, Stop};
+use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
 /// The effect of `edit` on the first namespace of `lineage`, with what the leader found out about other spellings.
 pub(crate) fn effect_of<V: StateView>(
@@ -20,19 +20,19 @@ pub(crate) fn effect_of<V: StateView>(
     lineage: &Lineage,
     edit: &Edit<'_>,
     verdict: Option<&Verdict>,
-) -> Step<Option<Effect>, V> {
-    completed(context, verdict, || Effect::of(context.view, lineage, edit))
+) -> ApplyResult<Option<Effect>, V> {
+    compute_effect(context, verdict, || Effect::compute(context.view, lineage, edit))
 }
 
-fn completed<V: StateView>(
+fn compute_effect<V: StateView>(
     context: &Context<'_, V>,
     verdict: Option<&Verdict>,
     compute: impl FnOnce() -> Result<Option<Effect>, V::Error>,
-) -> Step<Option<Effect>, V> {
+) -> ApplyResult<Option<Effect>, V> {
     if context.cluster()?.version < EFFECTIVE_VIEWS {
         return Ok(None);
     }
-    let Some(mut effect) = compute().map_err(Stop::Fault)? else {
+    let Some(mut effect) = compute().map_err(ApplyError::Storage)? else {
         return Ok(None);
     };
     if effect.descendants().len() > MAX_DESCENDANTS {
@@ -50,9 +50,9 @@ pub(crate) fn effect_of_write<V: StateView>(
     lineage: &Lineage,
     edit: &Edit<'_>,
     verdict: Option<&Verdict>,
-) -> Step<Option<Effect>, V> {
+) -> ApplyResult<Option<Effect>, V> {
     let own = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
-    let descendants = inheriting_descendants(context.view, &own.path).map_err(Stop::Fault)?;
+    let descendants = inheriting_descendants(context.view, &own.path).map_err(ApplyError::Storage)?;
     if descendants.is_empty() && verdict.is_none_or(|verdict| verdict.views.is_none()) {
         return Ok(None);
     }
@@ -65,20 +65,21 @@ pub(crate) fn effect_of_request<V: StateView>(
     request: &PublishRequest,
     lineage: &Lineage,
     verdict: Option<&Verdict>,
-) -> Step<Option<Effect>, V> {
-    completed(context, verdict, || request.effect(context.view, lineage))
+) -> ApplyResult<Option<Effect>, V> {
+    compute_effect(context, verdict, || request.effect(context.view, lineage))
 }
 
 /// Whether a refusal may name `view`. One for a stamped user goes into an object's status, which other people can read.
-fn may_name(view: &ViewEffect, caller: Option<&Caller>) -> bool {
+fn may_reveal_path(view: &ViewEffect, caller: Option<&Caller>) -> bool {
     caller.is_some_and(|caller| {
-        caller.channel == Channel::Http && may(each(view.lineage()), &caller.actor, Action::ReadPublished)
+        caller.channel == Channel::Http
+            && is_authorized(iter_lineage(view.lineage()), &caller.actor, Action::ReadPublished)
     })
 }
 
 /// How a refusal for `caller` refers to the descendant `view`.
-pub(crate) fn name(view: &ViewEffect, caller: Option<&Caller>) -> String {
-    if may_name(view, caller) {
+pub(crate) fn display_name(view: &ViewEffect, caller: Option<&Caller>) -> String {
+    if may_reveal_path(view, caller) {
         view.path().to_string()
     } else {
         "a namespace below".to_owned()
@@ -86,12 +87,12 @@ pub(crate) fn name(view: &ViewEffect, caller: Option<&Caller>) -> String {
 }
 
 /// Why `effect` is a governance change, if it is one.
-pub(crate) fn final_override(effect: &Effect, caller: Option<&Caller>) -> Option<String> {
+pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) -> Option<String> {
     let mut descendants = effect.descendants().iter();
     let view = descendants.find(|view| effect.overridden().contains(view.path()))?;
     Some(format!(
         "the key is final and would override a value of {}, which admins must approve",
-        name(view, caller)
+        display_name(view, caller)
     ))
 }
 
@@ -100,13 +101,14 @@ pub(crate) fn final_override(effect: &Effect, caller: Option<&Caller>) -> Option
 pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster: &ClusterRecord) -> bool {
     let reveals = |view: &ViewEffect| view.changes().any(|it| it.after().is_some_and(|after| !after.is_new()));
     let own = effect.own();
-    let objects = |view: &ViewEffect| {
+    let needs_review = |view: &ViewEffect| {
         let required = usize::from(view.required_approvals());
-        required > 0 && (!view.workflow().rolls_back_at_once() || version.approvers.len() < required || reveals(view))
+        required > 0
+            && (!view.workflow().allows_instant_rollback() || version.approvers.len() < required || reveals(view))
     };
     !effect.overridden().is_empty()
         || (own.required_approvals() > 0 && is_protected(own.lineage(), cluster) && reveals(own))
-        || effect.protected(cluster).any(objects)
+        || effect.protected(cluster).any(needs_review)
 }
 
 /// Refuses a write without a request whose `effect` needs one.
@@ -119,8 +121,8 @@ pub(crate) fn check_needs_no_review<V: StateView>(
         return Ok(());
     };
     let mut protected = effect.protected(context.cluster()?);
-    let cause = final_override(effect, Some(caller)).or_else(|| {
-        let name = name(protected.find(|view| view.required_approvals() > 0)?, Some(caller));
+    let cause = final_override_reason(effect, Some(caller)).or_else(|| {
+        let name = display_name(protected.find(|view| view.required_approvals() > 0)?, Some(caller));
         Some(format!("{name} inherits it and has workflow.protectInherited"))
     });
     cause.map_or(Ok(()), |cause| {
@@ -147,7 +149,7 @@ pub(crate) fn check_not_frozen<V: StateView>(
     let Some((view, hold)) = effect.and_then(|effect| effect.freeze(cluster, context.time)) else {
         return Ok(());
     };
-    let detail = if may_name(view, Some(caller)) {
+    let detail = if may_reveal_path(view, Some(caller)) {
         format!("it changes the values of {}, and {hold}", view.path())
     } else {
         effect::FROZEN_DESCENDANT.to_owned()

@@ -7,35 +7,35 @@ use crate::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditHead, 
 use crate::digest::Digest;
 use crate::effect::Effect;
 use crate::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
-use crate::namespace::{each, inherited};
+use crate::namespace::{inheritance_chain, iter_lineage};
 use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestedChange};
 use crate::state::{Change, StateView};
 use crate::webhook::{Delivery, TargetHealth, TargetName, WebhookEvent, deliveries_for};
 
-use super::Accepted;
+use super::StateUpdate;
 use super::caller::Caller;
-use super::context::{Context, Lineage, Step, Stop};
+use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
 /// Most rows that one log entry adds to descendants' audit views. Beyond it each lists only the first keys of a change set.
 const MAX_INHERITED_EVENTS: usize = 50_000;
 
 /// The changes of one log entry, audit events included.
 pub(crate) struct Journal {
-    at: LogPosition,
+    position: LogPosition,
     time: Timestamp,
     trace_id: Option<String>,
     head: AuditHead,
     seq: u32,
     changes: Vec<Change>,
     /// Records of the targets that are told, written at the end: one entry may tell a target several things.
-    told: BTreeMap<(NamespacePath, TargetName), TargetHealth>,
+    target_health: BTreeMap<(NamespacePath, TargetName), TargetHealth>,
 }
 
 /// One transition, as the command describes it.
 #[derive(Clone)]
-pub(crate) struct Transition {
+pub(crate) struct AuditEventBuilder {
     action: AuditAction,
     actor: AuditActor,
     resource: AuditResource,
@@ -44,7 +44,7 @@ pub(crate) struct Transition {
     comment: Option<String>,
 }
 
-impl Transition {
+impl AuditEventBuilder {
     /// `action` by `principal` on a whole namespace.
     pub(crate) fn new(action: AuditAction, principal: &Principal, namespace: &NamespacePath) -> Self {
         Self {
@@ -67,7 +67,7 @@ impl Transition {
     }
 
     /// By `caller`; `groups` of theirs gave the right.
-    pub(crate) fn by(mut self, caller: &Caller, groups: BTreeSet<Principal>) -> Self {
+    pub(crate) fn caller(mut self, caller: &Caller, groups: BTreeSet<Principal>) -> Self {
         self.actor = AuditActor {
             principal: caller.actor.principal.clone(),
             login: (caller.login != caller.actor.principal).then(|| caller.login.clone()),
@@ -91,7 +91,7 @@ impl Transition {
     }
 
     /// On what `request` is about, and under it, as it is after the transition.
-    pub(crate) fn of_request(mut self, request: &PublishRequest) -> Self {
+    pub(crate) fn for_request(mut self, request: &PublishRequest) -> Self {
         let is_single = !request.is_set();
         let size = || u32::try_from(request.effective_changes().count()).unwrap_or(u32::MAX);
         self.workflow = Some(AuditWorkflow {
@@ -111,8 +111,8 @@ impl Transition {
         self
     }
 
-    /// On the key at `position` among those that its request changes; call it after [`Self::of_request`].
-    pub(crate) fn of_change(mut self, change: &RequestedChange<'_>, position: u32) -> Self {
+    /// On the key at `position` among those that its request changes; call it after [`Self::for_request`].
+    pub(crate) fn for_change(mut self, change: &RequestedChange<'_>, position: u32) -> Self {
         if let Some(workflow) = &mut self.workflow {
             workflow.operation = Some(change.operation);
             workflow.base_version = Some(change.base_version);
@@ -132,13 +132,13 @@ impl Transition {
 impl Journal {
     pub(crate) fn new<V: StateView>(context: &Context<'_, V>) -> Self {
         Self {
-            at: context.at,
+            position: context.position,
             time: context.time,
             trace_id: context.trace_id.clone(),
             head: context.audit_head.clone(),
             seq: 0,
             changes: Vec::new(),
-            told: BTreeMap::new(),
+            target_health: BTreeMap::new(),
         }
     }
 
@@ -153,18 +153,18 @@ impl Journal {
     }
 
     /// Adds the event of one transition.
-    pub(crate) fn record(&mut self, transition: Transition) {
-        let Transition {
+    pub(crate) fn record(&mut self, builder: AuditEventBuilder) {
+        let AuditEventBuilder {
             action,
             actor,
             resource,
             change,
             workflow,
             comment,
-        } = transition;
+        } = builder;
         let mut event = AuditEvent {
-            id: AuditEvent::id_of(self.at.index, self.seq),
-            position: self.at,
+            id: AuditEvent::id_of(self.position.index, self.seq),
+            position: self.position,
             seq: self.seq,
             time: self.time,
             action,
@@ -185,22 +185,22 @@ impl Journal {
 
     /// Tells the webhooks of `lineage` about the transition recorded last. A target for which too much waits already is
     /// not told.
-    pub(crate) fn tell<V: StateView>(
+    pub(crate) fn enqueue_webhooks<V: StateView>(
         &mut self,
         context: &Context<'_, V>,
         lineage: &Lineage,
         event: WebhookEvent,
-    ) -> Step<(), V> {
-        let event_id = AuditEvent::id_of(self.at.index, self.seq.saturating_sub(1));
-        let targets =
-            inherited(each(lineage)).map(|namespace| (&namespace.path, namespace.settings.webhooks.as_slice()));
+    ) -> ApplyResult<(), V> {
+        let event_id = AuditEvent::id_of(self.position.index, self.seq.saturating_sub(1));
+        let targets = inheritance_chain(iter_lineage(lineage))
+            .map(|namespace| (&namespace.path, namespace.settings.webhooks.as_slice()));
         for delivery in deliveries_for(targets, event, &event_id, self.time) {
-            let place = (delivery.namespace.clone(), delivery.target.clone());
-            let health = match self.told.entry(place) {
-                Entry::Occupied(known) => known.into_mut(),
-                Entry::Vacant(place) => place.insert(health_of(context, &delivery)?),
+            let slot = (delivery.namespace.clone(), delivery.target.clone());
+            let health = match self.target_health.entry(slot) {
+                Entry::Occupied(occupied) => occupied.into_mut(),
+                Entry::Vacant(slot) => slot.insert(load_target_health(context, &delivery)?),
             };
-            if health.take_place() {
+            if health.try_enqueue() {
                 self.changes.push(Change::PutDelivery(Box::new(delivery)));
             }
         }
@@ -208,7 +208,7 @@ impl Journal {
     }
 
     /// Lists the recorded changes in the audit view of each descendant whose values `effect` changes.
-    pub(crate) fn list_for_descendants(&mut self, effect: Option<&Effect>) {
+    pub(crate) fn index_for_descendants(&mut self, effect: Option<&Effect>) {
         let Some(effect) = effect.filter(|effect| !effect.descendants().is_empty()) else {
             return;
         };
@@ -221,18 +221,18 @@ impl Journal {
             }
         }
         let affected: Vec<_> = effect.affected_descendants().collect();
-        let most = (MAX_INHERITED_EVENTS / affected.len().max(1)).max(1);
+        let max_per_view = (MAX_INHERITED_EVENTS / affected.len().max(1)).max(1);
         let mut rows = Vec::new();
         for view in affected {
-            let of_keys = view.changes().filter_map(|change| events.get(&Some(change.key())));
-            let mut listed: Vec<u32> = of_keys.copied().take(most).collect();
+            let key_events = view.changes().filter_map(|change| events.get(&Some(change.key())));
+            let mut listed: Vec<u32> = key_events.copied().take(max_per_view).collect();
             if effect.is_governance() && listed.is_empty() {
                 // A change of `inherit` is one event for all keys, and `final` may change only another spelling.
                 listed.extend(events.values().next());
             }
             rows.extend(listed.into_iter().map(|seq| Change::ListInheritedEvent {
                 namespace: view.path().clone(),
-                index: self.at.index,
+                index: self.position.index,
                 seq,
             }));
         }
@@ -240,19 +240,22 @@ impl Journal {
     }
 
     /// The command is accepted.
-    pub(crate) fn accept(self, outcome: Outcome) -> Accepted {
+    pub(crate) fn finish(self, outcome: Outcome) -> StateUpdate {
         let mut changes = self.changes;
-        let told = self.told.into_values().map(Box::new);
-        changes.extend(told.map(Change::PutTargetHealth));
-        Accepted { outcome, changes }
+        let health = self.target_health.into_values().map(Box::new);
+        changes.extend(health.map(Change::PutTargetHealth));
+        StateUpdate { outcome, changes }
     }
 }
 
 /// The record of the target of `delivery`.
-pub(crate) fn health_of<V: StateView>(context: &Context<'_, V>, delivery: &Delivery) -> Step<TargetHealth, V> {
+pub(crate) fn load_target_health<V: StateView>(
+    context: &Context<'_, V>,
+    delivery: &Delivery,
+) -> ApplyResult<TargetHealth, V> {
     let (namespace, target) = (&delivery.namespace, &delivery.target);
-    let known = context.view.target_health(namespace, target.as_str());
-    Ok(known
-        .map_err(Stop::Fault)?
+    let stored = context.view.target_health(namespace, target.as_str());
+    Ok(stored
+        .map_err(ApplyError::Storage)?
         .unwrap_or_else(|| TargetHealth::new(namespace, target)))
 }

@@ -1,10 +1,10 @@
 //! Whether a caller may decide a request, without deciding it.
 
 use super::commands;
-use super::context::{Context, Step, Stop, check_may};
+use super::context::{ApplyError, ApplyResult, Context, authorize};
 use super::inheritance::{check_not_frozen, effect_of_request};
 use super::workflow::review::Review;
-use super::workflow::undo::{check_available, check_effect};
+use super::workflow::undo::{check_undo_available, check_undo_effect};
 use crate::access::Action;
 use crate::ids::LogPosition;
 use crate::outcome::Rejection;
@@ -19,13 +19,13 @@ use crate::state::StateView;
 /// Only when the view could not be read.
 pub fn decision_refusal<V: StateView>(
     view: &V,
-    at: LogPosition,
+    position: LogPosition,
     proposal: &Proposal,
 ) -> Result<Option<Rejection>, V::Error> {
-    match check(&Context::new(view, at, proposal)?, &proposal.command) {
+    match check_permission(&Context::new(view, position, proposal)?, &proposal.command) {
         Ok(()) => Ok(None),
-        Err(Stop::Rejected(rejection)) => Ok(Some(rejection)),
-        Err(Stop::Fault(fault)) => Err(fault),
+        Err(ApplyError::Rejected(rejection)) => Ok(Some(rejection)),
+        Err(ApplyError::Storage(fault)) => Err(fault),
     }
 }
 
@@ -33,26 +33,26 @@ pub fn decision_refusal<V: StateView>(
     clippy::wildcard_enum_match_arm,
     reason = "any other command is checked by running it"
 )]
-fn check<V: StateView>(context: &Context<'_, V>, command: &Command) -> Step<(), V> {
+fn check_permission<V: StateView>(context: &Context<'_, V>, command: &Command) -> ApplyResult<(), V> {
     match command {
-        Command::ApproveRequest(command) => Ok(Review::of(context, command, Decision::Approve)?.check_approver()?),
-        Command::RejectRequest(command) => Ok(Review::of(context, command, Decision::Reject)?.check_rejecter()?),
+        Command::ApproveRequest(command) => Ok(Review::load(context, command, Decision::Approve)?.check_approver()?),
+        Command::RejectRequest(command) => Ok(Review::load(context, command, Decision::Reject)?.check_rejecter()?),
         Command::PublishApproved(command) => {
-            let review = Review::of(context, command, Decision::Publish)?;
+            let review = Review::load(context, command, Decision::Publish)?;
             let namespace = &review.request.namespace;
-            check_may(&review.reviewer.actor, Action::Publish, &review.lineage, namespace)?;
+            authorize(&review.reviewer.actor, Action::Publish, &review.lineage, namespace)?;
             review.check_publisher()?;
             review.check_not_held(context.time)?;
             let effect = effect_of_request(context, &review.request, &review.lineage, None)?;
             Ok(check_not_frozen(context, effect.as_ref(), &review.reviewer)?)
         }
         Command::UndoRequest(command) => {
-            let review = Review::of(context, command, Decision::Undo)?;
+            let review = Review::load(context, command, Decision::Undo)?;
             // First, since it is true for everybody and in every channel.
-            check_available(context, &review.request, &review.lineage)?;
+            check_undo_available(context, &review.request, &review.lineage)?;
             review.check_undoer()?;
-            check_effect(context, &review.request, &review.lineage, Some(&review.reviewer), None).map(drop)
+            check_undo_effect(context, &review.request, &review.lineage, Some(&review.reviewer), None).map(drop)
         }
-        other => commands::run(context, other).map(drop),
+        other => commands::dispatch(context, other).map(drop),
     }
 }

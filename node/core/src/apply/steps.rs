@@ -10,10 +10,10 @@ use crate::state::{Change, StateView};
 
 use super::caller::Caller;
 use super::context::Context;
-use super::journal::{Journal, Transition};
+use super::journal::{AuditEventBuilder, Journal};
 
 /// One step of a request, taken at this log entry.
-pub(crate) fn step<V: StateView>(
+pub(crate) fn new_step<V: StateView>(
     context: &Context<'_, V>,
     kind: StepKind,
     actor: &Principal,
@@ -25,13 +25,13 @@ pub(crate) fn step<V: StateView>(
         login: None,
         groups: BTreeSet::new(),
         at: context.time,
-        position: context.at,
+        position: context.position,
         comment: comment.map(str::to_owned),
     }
 }
 
 /// The first step of a request. With a preset it keeps what makes the requester a person, which is checked again at each approval.
-pub(crate) fn submitted<V: StateView>(
+pub(crate) fn submission_step<V: StateView>(
     context: &Context<'_, V>,
     identity: &Identity,
     caller: &Caller,
@@ -41,7 +41,7 @@ pub(crate) fn submitted<V: StateView>(
     RequestStep {
         login: has_other_login.then(|| caller.login.clone()),
         groups: identity.people_groups(&caller.actor.groups).cloned().collect(),
-        ..step(context, StepKind::Submitted, caller.principal(), reason)
+        ..new_step(context, StepKind::Submitted, caller.principal(), reason)
     }
 }
 
@@ -52,15 +52,17 @@ pub(crate) fn withdraw<V: StateView>(
     (caller, comment): (Option<&Caller>, Option<&str>),
     request: &mut PublishRequest,
 ) {
-    let courier = Principal::courier();
-    let actor = caller.map_or(&courier, Caller::principal);
+    let operator = Principal::operator();
+    let actor = caller.map_or(&operator, Caller::principal);
     request.state = RequestState::Withdrawn;
-    request.steps.push(step(context, StepKind::Withdrawn, actor, comment));
-    let mut transition = Transition::new(AuditAction::RequestWithdrawn, actor, &request.namespace);
+    request
+        .steps
+        .push(new_step(context, StepKind::Withdrawn, actor, comment));
+    let mut event = AuditEventBuilder::new(AuditAction::RequestWithdrawn, actor, &request.namespace);
     if let Some(caller) = caller {
         // Taking back what one has asked for needs no role.
-        transition = transition.by(caller, BTreeSet::new());
+        event = event.caller(caller, BTreeSet::new());
     }
-    journal.record(transition.of_request(request).comment(comment));
+    journal.record(event.for_request(request).comment(comment));
     journal.put(Change::PutRequest(Box::new(request.clone())));
 }

@@ -2,7 +2,7 @@
 
 use crate::effect::Effect;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{each, effective_workflow, schema_lineage};
+use crate::namespace::{effective_workflow, iter_lineage, schema_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::schema::KeyRules;
@@ -10,10 +10,10 @@ use crate::state::StateView;
 use crate::value::ConfigValue;
 use crate::verdict::Verdict;
 
-use super::context::{Context, Lineage, Step, Stop};
+use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
 /// One key whose change was judged.
-pub(crate) struct Judged<'a> {
+pub(crate) struct ValidationTarget<'a> {
     pub(crate) namespace: &'a NamespacePath,
     pub(crate) lineage: &'a Lineage,
     /// Number of the live version, 0 for none.
@@ -22,16 +22,16 @@ pub(crate) struct Judged<'a> {
     pub(crate) effect: Option<&'a Effect>,
 }
 
-impl<'a> Judged<'a> {
+impl<'a> ValidationTarget<'a> {
     /// The key of `request`. The verdict on a change set names no live version.
-    pub(crate) fn of_request<V: StateView>(
+    pub(crate) fn for_request<V: StateView>(
         context: &Context<'_, V>,
         request: &'a PublishRequest,
         lineage: &'a Lineage,
         effect: Option<&'a Effect>,
-    ) -> Step<Self, V> {
+    ) -> ApplyResult<Self, V> {
         let namespace = &request.namespace;
-        let only = request.key().map(|key| context.live(namespace, key)).transpose()?;
+        let only = request.key().map(|key| context.live_head(namespace, key)).transpose()?;
         let live = only.flatten().map_or(0, |version| version.number);
         Ok(Self {
             namespace,
@@ -43,27 +43,31 @@ impl<'a> Judged<'a> {
 }
 
 /// What holds for the key by a verdict that is up to date; violations are not looked at.
-pub(crate) fn rules<V: StateView>(
+pub(crate) fn current_rules<V: StateView>(
     context: &Context<'_, V>,
-    judged: &Judged<'_>,
+    target: &ValidationTarget<'_>,
     verdict: Option<&Verdict>,
-) -> Step<KeyRules, V> {
-    check_views_are_current(context, judged.effect, verdict)?;
-    let holding = || schema_lineage(each(judged.lineage));
+) -> ApplyResult<KeyRules, V> {
+    check_views_are_current(context, target.effect, verdict)?;
+    let schema_owners = || schema_lineage(iter_lineage(target.lineage));
     let Some(verdict) = verdict else {
-        return if holding().next().is_none() {
+        return if schema_owners().next().is_none() {
             Ok(KeyRules::default())
         } else {
             Err(Rejection::VerdictOutdated)?
         };
     };
-    let saw_schemas = verdict.namespaces.len() == holding().count()
-        && holding().all(|namespace| verdict.namespaces.get(&namespace.path) == Some(&namespace.revision));
-    if !saw_schemas || verdict.live_version.is_some_and(|seen| seen != judged.live) {
+    let saw_schemas = verdict.namespaces.len() == schema_owners().count()
+        && schema_owners().all(|namespace| verdict.namespaces.get(&namespace.path) == Some(&namespace.revision));
+    if !saw_schemas || verdict.live_version.is_some_and(|validated| validated != target.live) {
         Err(Rejection::VerdictOutdated)?;
     }
-    if let Some(seen) = verdict.content_revision
-        && seen != context.view.content_revision(judged.namespace).map_err(Stop::Fault)?
+    if let Some(validated) = verdict.content_revision
+        && validated
+            != context
+                .view
+                .content_revision(target.namespace)
+                .map_err(ApplyError::Storage)?
     {
         Err(Rejection::VerdictOutdated)?;
     }
@@ -75,12 +79,17 @@ fn check_views_are_current<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
     verdict: Option<&Verdict>,
-) -> Step<(), V> {
+) -> ApplyResult<(), V> {
     let Some(effect) = effect else {
         return Ok(());
     };
     let is_current = match verdict.and_then(|verdict| verdict.views.as_ref()) {
-        Some(views) => effect.fingerprint(context.view, &views.read).map_err(Stop::Fault)? == views.fingerprint,
+        Some(views) => {
+            effect
+                .fingerprint(context.view, &views.read)
+                .map_err(ApplyError::Storage)?
+                == views.fingerprint
+        }
         None => !effect.needs_validated_views(),
     };
     if !is_current {
@@ -90,33 +99,33 @@ fn check_views_are_current<V: StateView>(
 }
 
 /// Refuses a change of `final` or `inherit` whose `effect` adds a schema violation to some view.
-pub(crate) fn check_governance<V: StateView>(
+pub(crate) fn check_governance_verdict<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
     verdict: Option<&Verdict>,
-) -> Step<(), V> {
+) -> ApplyResult<(), V> {
     check_views_are_current(context, effect, verdict)?;
     Ok(check_violations(verdict.filter(|_| effect.is_some()))?)
 }
 
 /// As [`rules`], and refuses what breaks the schemas or has a warning that the workflow denies.
-pub(crate) fn check<V: StateView>(
+pub(crate) fn check_verdict<V: StateView>(
     context: &Context<'_, V>,
-    judged: &Judged<'_>,
+    target: &ValidationTarget<'_>,
     verdict: Option<&Verdict>,
-) -> Step<KeyRules, V> {
-    let rules = check_schemas(context, judged, verdict)?;
-    check_warnings(judged.lineage, verdict)?;
+) -> ApplyResult<KeyRules, V> {
+    let rules = check_schemas(context, target, verdict)?;
+    check_warnings(target.lineage, verdict)?;
     Ok(rules)
 }
 
 /// As [`rules`], and refuses what breaks the schemas.
 pub(crate) fn check_schemas<V: StateView>(
     context: &Context<'_, V>,
-    judged: &Judged<'_>,
+    target: &ValidationTarget<'_>,
     verdict: Option<&Verdict>,
-) -> Step<KeyRules, V> {
-    let rules = rules(context, judged, verdict)?;
+) -> ApplyResult<KeyRules, V> {
+    let rules = current_rules(context, target, verdict)?;
     check_violations(verdict)?;
     Ok(rules)
 }
@@ -131,7 +140,7 @@ fn check_violations(verdict: Option<&Verdict>) -> Result<(), Rejection> {
 }
 
 fn check_warnings(lineage: &Lineage, verdict: Option<&Verdict>) -> Result<(), Rejection> {
-    if !effective_workflow(each(lineage)).denies_warnings() {
+    if !effective_workflow(iter_lineage(lineage)).denies_warnings() {
         return Ok(());
     }
     match verdict.and_then(|verdict| verdict.warnings.as_deref()) {
@@ -158,10 +167,14 @@ pub(crate) fn check_protected(rules: &KeyRules, key: &ConfigKey, value: &ConfigV
 
 /// Revision of the nearest namespace of `lineage` whose schema holds.
 pub(crate) fn schema_revision(lineage: &Lineage) -> Option<u64> {
-    schema_lineage(each(lineage)).next().map(|namespace| namespace.revision)
+    schema_lineage(iter_lineage(lineage))
+        .next()
+        .map(|namespace| namespace.revision)
 }
 
 /// What `verdict` says about one of its keys.
-pub(crate) fn rules_of(verdict: Option<&Verdict>, key: &ConfigKey) -> KeyRules {
-    verdict.map(|verdict| verdict.rules_of(key).clone()).unwrap_or_default()
+pub(crate) fn rules_for_key(verdict: Option<&Verdict>, key: &ConfigKey) -> KeyRules {
+    verdict
+        .map(|verdict| verdict.rules_for(key).clone())
+        .unwrap_or_default()
 }

@@ -80,7 +80,7 @@ impl Chain {
     pub fn after(count: u64, last: &AuditEvent) -> Self {
         Self {
             count,
-            last: Some(Link::of(last)),
+            last: Some(Link::from_event(last)),
         }
     }
 
@@ -97,7 +97,7 @@ impl Chain {
                 computed,
             });
         }
-        self.link(&event.id, event.previous_hash, Link::of(event))
+        self.link(&event.id, event.previous_hash, Link::from_event(event))
     }
 
     /// Takes the place of an event that is not shown. Its hash cannot be computed; that the events around it hold says
@@ -161,7 +161,7 @@ impl Chain {
 }
 
 impl Link {
-    fn of(event: &AuditEvent) -> Self {
+    fn from_event(event: &AuditEvent) -> Self {
         Self {
             position: event.position,
             seq: event.seq,

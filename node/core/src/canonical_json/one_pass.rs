@@ -9,30 +9,30 @@ use serde_json::Serializer;
 use serde_json::ser::Formatter;
 
 /// Most of what is written here is shorter.
-const USUAL_BYTES: usize = 1_024;
+const INITIAL_BUFFER_BYTES: usize = 1_024;
 /// The same of the members of its objects.
-const USUAL_MEMBERS: usize = 32;
+const INITIAL_MEMBER_CAPACITY: usize = 32;
 
 /// The canonical JSON of `value`; none if it holds what needs more than an order: numbers with a fraction, names with an
 /// escape or beyond ASCII, JSON that was written elsewhere.
 pub(super) fn write(value: &impl Serialize) -> Option<String> {
-    let text = RefCell::new(Vec::with_capacity(USUAL_BYTES));
-    let ordering = Ordering {
+    let text = RefCell::new(Vec::with_capacity(INITIAL_BUFFER_BYTES));
+    let formatter = SortingFormatter {
         text: &text,
-        begins: Vec::with_capacity(USUAL_MEMBERS),
-        objects: Vec::with_capacity(USUAL_MEMBERS),
-        members: Vec::with_capacity(USUAL_MEMBERS),
-        ordered: Vec::with_capacity(USUAL_BYTES),
+        member_starts: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
+        objects: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
+        members: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
+        ordered: Vec::with_capacity(INITIAL_BUFFER_BYTES),
     };
-    let mut serializer = Serializer::with_formatter(Text(&text), ordering);
+    let mut serializer = Serializer::with_formatter(SharedBuffer(&text), formatter);
     value.serialize(&mut serializer).ok()?;
     String::from_utf8(text.into_inner()).ok()
 }
 
 /// What is written so far.
-struct Text<'t>(&'t RefCell<Vec<u8>>);
+struct SharedBuffer<'t>(&'t RefCell<Vec<u8>>);
 
-impl io::Write for Text<'_> {
+impl io::Write for SharedBuffer<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.borrow_mut().extend_from_slice(bytes);
         Ok(bytes.len())
@@ -44,15 +44,15 @@ impl io::Write for Text<'_> {
 }
 
 /// One member of an object: where in the text it begins, and where its name and itself end.
-struct Member {
+struct MemberSpan {
     begin: usize,
     name_end: usize,
     end: usize,
 }
 
-impl Member {
+impl MemberSpan {
     /// The one between `begin` and `end`.
-    fn of(text: &[u8], begin: usize, end: usize) -> io::Result<Self> {
+    fn parse(text: &[u8], begin: usize, end: usize) -> io::Result<Self> {
         // After the quotation mark that it begins with.
         let name = text[begin + 1..end].iter().position(|byte| *byte == b'"');
         let member = Self {
@@ -64,7 +64,7 @@ impl Member {
         if name.is_ascii() && !name.contains(&b'\\') {
             Ok(member)
         } else {
-            Err(not_plain())
+            Err(needs_slow_path())
         }
     }
 
@@ -74,39 +74,39 @@ impl Member {
     }
 }
 
-struct Ordering<'t> {
+struct SortingFormatter<'t> {
     text: &'t RefCell<Vec<u8>>,
     /// Where the members of the open objects begin.
-    begins: Vec<usize>,
+    member_starts: Vec<usize>,
     /// How many of those there were before each open object.
     objects: Vec<usize>,
     /// Room for the members of one object, and for their text in order.
-    members: Vec<Member>,
+    members: Vec<MemberSpan>,
     ordered: Vec<u8>,
 }
 
-impl Ordering<'_> {
+impl SortingFormatter<'_> {
     /// Puts the members of the innermost object in order; it is about to end.
-    fn order(&mut self) -> io::Result<()> {
+    fn sort_members(&mut self) -> io::Result<()> {
         let before = self.objects.pop().unwrap_or_default();
         let mut text = self.text.borrow_mut();
-        let begins = &self.begins[before..];
+        let begins = &self.member_starts[before..];
         let Some(begin) = begins.first().copied() else {
             return Ok(());
         };
         let ends = begins[1..].iter().map(|next| next - 1).chain([text.len()]);
         self.members.clear();
         for (begin, end) in begins.iter().zip(ends) {
-            self.members.push(Member::of(&text, *begin, end)?);
+            self.members.push(MemberSpan::parse(&text, *begin, end)?);
         }
-        self.begins.truncate(before);
-        let in_order = |one: &Member, next: &Member| one.name(&text) < next.name(&text);
+        self.member_starts.truncate(before);
+        let in_order = |one: &MemberSpan, next: &MemberSpan| one.name(&text) < next.name(&text);
         if self.members.is_sorted_by(in_order) {
             return Ok(());
         }
         self.members.sort_unstable_by_key(|member| member.name(&text));
         if !self.members.is_sorted_by(in_order) {
-            return Err(not_plain());
+            return Err(needs_slow_path());
         }
         self.ordered.clear();
         for member in &self.members {
@@ -122,13 +122,13 @@ impl Ordering<'_> {
 }
 
 /// The value is to be written the longer way.
-fn not_plain() -> io::Error {
+fn needs_slow_path() -> io::Error {
     io::ErrorKind::Unsupported.into()
 }
 
-impl Formatter for Ordering<'_> {
+impl Formatter for SortingFormatter<'_> {
     fn begin_object<W: ?Sized + io::Write>(&mut self, writer: &mut W) -> io::Result<()> {
-        self.objects.push(self.begins.len());
+        self.objects.push(self.member_starts.len());
         writer.write_all(b"{")
     }
 
@@ -136,25 +136,25 @@ impl Formatter for Ordering<'_> {
         if !first {
             writer.write_all(b",")?;
         }
-        self.begins.push(self.text.borrow().len());
+        self.member_starts.push(self.text.borrow().len());
         Ok(())
     }
 
     fn end_object<W: ?Sized + io::Write>(&mut self, writer: &mut W) -> io::Result<()> {
-        self.order()?;
+        self.sort_members()?;
         writer.write_all(b"}")
     }
 
     fn write_f32<W: ?Sized + io::Write>(&mut self, _: &mut W, _: f32) -> io::Result<()> {
-        Err(not_plain())
+        Err(needs_slow_path())
     }
 
     fn write_f64<W: ?Sized + io::Write>(&mut self, _: &mut W, _: f64) -> io::Result<()> {
-        Err(not_plain())
+        Err(needs_slow_path())
     }
 
     fn write_raw_fragment<W: ?Sized + io::Write>(&mut self, _: &mut W, _: &str) -> io::Result<()> {
-        Err(not_plain())
+        Err(needs_slow_path())
     }
 }
 
@@ -165,7 +165,7 @@ mod tests {
     use super::write;
 
     #[test]
-    fn members_are_in_order_at_every_depth() {
+    fn members_are_sorted_at_every_depth() {
         let value = json!({"b": [{"z": 1, "a b": true, "a": null}], "a": {}, "ab": {"y": -1, "x": "\u{e9}\n"}});
         let written = write(&value);
         let expected = r#"{"a":{},"ab":{"x":"é\n","y":-1},"b":[{"a":null,"a b":true,"z":1}]}"#;
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn what_needs_more_than_an_order_is_left_to_others() {
+    fn floats_and_unusual_names_use_slow_path() {
         for value in [json!({"a": 0.5}), json!({"\u{e9}": 1}), json!({"a\"b": 1})] {
             assert_eq!(write(&value), None, "{value}");
         }

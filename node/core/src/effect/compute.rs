@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Edit, Effect, KeyEffect, Origin, Resolved, ViewEffect, may_merge};
+use super::{Edit, Effect, EffectiveValue, KeyEffect, Origin, ViewEffect, may_merge};
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{ConfigNamespace, each, inherited, schema_lineage};
+use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage, schema_lineage};
 use crate::state::StateView;
 use crate::value::ConfigValue;
-use crate::verdict::Reach;
+use crate::verdict::OverrideImpact;
 
 /// Listing about this many keys costs as much as looking one up, and starting a listing as much as this many lookups.
 const LISTED_PER_LOOKUP: usize = 8;
@@ -30,7 +30,7 @@ pub fn inheriting_descendants<V: StateView>(
 
 impl Effect {
     /// The effect of `edit` on the first namespace of `lineage` (nearest first) and on its descendants; none for an empty lineage.
-    pub fn of<V: StateView>(
+    pub fn compute<V: StateView>(
         view: &V,
         lineage: &[Arc<ConfigNamespace>],
         edit: &Edit<'_>,
@@ -98,7 +98,7 @@ impl Effect {
             let position = namespace.path.lineage().skip(1).find_map(|above| positions.get(above));
             let parent = position.and_then(|it| self.descendants.get(*it)).unwrap_or(&self.own);
             let mut overrides = Arc::clone(&parent.overrides);
-            for (index, own) in stored(view, &namespace.path, &keys)? {
+            for (index, own) in stored_values(view, &namespace.path, &keys)? {
                 if becomes_final.contains(&index) {
                     self.reach.overridden.insert(namespace.path.clone());
                 }
@@ -128,7 +128,7 @@ impl Effect {
 }
 
 /// The nearest value wins, unless one above it is final.
-fn resolve(above: Option<Resolved>, own: Option<Resolved>) -> Option<Resolved> {
+fn resolve(above: Option<EffectiveValue>, own: Option<EffectiveValue>) -> Option<EffectiveValue> {
     match above {
         Some(above) if above.is_final => Some(above),
         above => own.or(above),
@@ -152,18 +152,19 @@ fn own_effect<V: StateView>(
     };
     let inherits_before = namespace.settings.governance.inherit && !matches!(edit, Edit::Create);
     let inherits_after = edited.settings.governance.inherit;
-    let providers = inherited(each(ancestors)).filter(|_| inherits_values && (inherits_before || inherits_after));
+    let providers =
+        inheritance_chain(iter_lineage(ancestors)).filter(|_| inherits_values && (inherits_before || inherits_after));
     let providers: Vec<&ConfigNamespace> = providers.collect();
     let edits = key_edits(view, &providers, edit)?;
     let keys: Vec<&ConfigKey> = edits.keys().collect();
-    let mut above = BTreeMap::<usize, Resolved>::new();
+    let mut above = BTreeMap::<usize, EffectiveValue>::new();
     for provider in providers.iter().rev() {
-        for (index, own) in stored(view, &provider.path, &keys)? {
+        for (index, own) in stored_values(view, &provider.path, &keys)? {
             let resolved = resolve(above.remove(&index), Some(own));
             above.extend(resolved.map(|resolved| (index, resolved)));
         }
     }
-    let mut own: BTreeMap<usize, Resolved> = stored(view, &namespace.path, &keys)?.into_iter().collect();
+    let mut own: BTreeMap<usize, EffectiveValue> = stored_values(view, &namespace.path, &keys)?.into_iter().collect();
     let (mut shared, mut inherited) = (Vec::new(), BTreeMap::new());
     let (mut final_keys, mut becomes_final) = (Vec::new(), BTreeSet::new());
     for (index, (key, key_edit)) in edits.into_iter().enumerate() {
@@ -201,7 +202,7 @@ fn own_effect<V: StateView>(
         inherited,
         final_keys,
         merged_keys: Vec::new(),
-        reach: Reach::default(),
+        reach: OverrideImpact::default(),
         is_governance: !matches!(edit, Edit::Values(_)),
     };
     Ok((effect, becomes_final))
@@ -218,7 +219,7 @@ enum KeyEdit {
 
 /// The namespace's own value of a key after a [`KeyEdit`].
 struct OwnChange {
-    after: Option<Resolved>,
+    after: Option<EffectiveValue>,
     /// Descendants' values of this key start to be overridden.
     becomes_final: bool,
     /// The edit changes what a live, final key contains, or whether a live key is final.
@@ -231,7 +232,7 @@ impl KeyEdit {
         view: &V,
         namespace: &NamespacePath,
         key: &ConfigKey,
-        before: Option<&Resolved>,
+        before: Option<&EffectiveValue>,
     ) -> Result<OwnChange, V::Error> {
         // `final` survives a deletion, and takes effect again with the next value.
         let was_final = || match before {
@@ -247,14 +248,14 @@ impl KeyEdit {
                 });
                 let is_final = was_final()?;
                 (
-                    Some(Resolved { origin, is_final }),
+                    Some(EffectiveValue { origin, is_final }),
                     is_final && before.is_none(),
                     is_final,
                 )
             }
             Self::SetFinal(is_final) => {
                 let is_flipped = is_final != was_final()?;
-                let after = before.cloned().map(|before| Resolved { is_final, ..before });
+                let after = before.cloned().map(|before| EffectiveValue { is_final, ..before });
                 (after, is_final && is_flipped, is_flipped && before.is_some())
             }
             Self::Delete => (None, false, false),
@@ -298,11 +299,11 @@ fn is_final<V: StateView>(view: &V, namespace: &NamespacePath, key: &ConfigKey) 
 }
 
 /// The live values that `namespace` itself has of the sorted `keys`, by index.
-fn stored<V: StateView>(
+fn stored_values<V: StateView>(
     view: &V,
     namespace: &NamespacePath,
     keys: &[&ConfigKey],
-) -> Result<Vec<(usize, Resolved)>, V::Error> {
+) -> Result<Vec<(usize, EffectiveValue)>, V::Error> {
     let limit = keys.len().saturating_mul(LISTED_PER_LOOKUP);
     let listed = (keys.len() > LISTED_PER_LOOKUP).then(|| view.list_keys(namespace, limit));
     let candidates: Vec<usize> = match listed.transpose()? {
@@ -319,7 +320,7 @@ fn stored<V: StateView>(
                 digest,
             });
             let is_final = is_final(view, namespace, key)?;
-            found.push((index, Resolved { origin, is_final }));
+            found.push((index, EffectiveValue { origin, is_final }));
         }
     }
     Ok(found)

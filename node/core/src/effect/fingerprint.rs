@@ -5,18 +5,18 @@
 
 use std::collections::BTreeSet;
 
-use super::{Effect, KeyEffect, Resolved};
+use super::{Effect, EffectiveValue, KeyEffect};
 use crate::digest::Digest;
 use crate::state::StateView;
 use crate::verdict::ReadSet;
 
 /// The bytes that are hashed. They are part of the log format: changing them needs a new cluster version.
 #[derive(Default)]
-struct Input(Vec<u8>);
+struct FingerprintInput(Vec<u8>);
 
-impl Input {
+impl FingerprintInput {
     /// Paths and keys have no zero byte, so it ends them.
-    fn field(&mut self, tag: u8, text: &str, number: u64) {
+    fn push_field(&mut self, tag: u8, text: &str, number: u64) {
         self.0.push(tag);
         self.0.extend_from_slice(text.as_bytes());
         self.0.push(0);
@@ -24,15 +24,15 @@ impl Input {
     }
 
     /// Without digests: the leader encrypts a new value after it has validated it.
-    fn key(&mut self, key: &KeyEffect) {
-        self.field(b'k', key.key.as_str(), 0);
+    fn push_key(&mut self, key: &KeyEffect) {
+        self.push_field(b'k', key.key.as_str(), 0);
         for side in [&key.before, &key.after] {
             match side {
-                Some(Resolved { origin, is_final }) => {
+                Some(EffectiveValue { origin, is_final }) => {
                     let tag = if *is_final { b'f' } else { b'o' };
-                    self.field(tag, origin.namespace.as_str(), origin.version);
+                    self.push_field(tag, origin.namespace.as_str(), origin.version);
                 }
-                None => self.field(b'n', "", 0),
+                None => self.push_field(b'n', "", 0),
             }
         }
     }
@@ -41,28 +41,28 @@ impl Input {
 impl Effect {
     /// Changes whenever the result of validating this effect could, given that the validation read no more than `read`.
     pub fn fingerprint<V: StateView>(&self, view: &V, read: &ReadSet) -> Result<Digest, V::Error> {
-        let mut input = Input::default();
-        self.own.keys().for_each(|key| input.key(key));
+        let mut input = FingerprintInput::default();
+        self.own.keys().for_each(|key| input.push_key(key));
         let mut read_whole = BTreeSet::new();
-        for each in self.views() {
-            if !read.all_descendants && self.merged_keys.is_empty() && each.schema_owners().next().is_none() {
+        for view_effect in self.views() {
+            if !read.all_descendants && self.merged_keys.is_empty() && view_effect.schema_owners().next().is_none() {
                 continue;
             }
-            input.field(b'v', each.path().as_str(), each.layers as u64);
+            input.push_field(b'v', view_effect.path().as_str(), view_effect.layers as u64);
             let mut is_cross_key = false;
-            for owner in each.schema_owners() {
-                input.field(b's', owner.path.as_str(), owner.revision);
+            for owner in view_effect.schema_owners() {
+                input.push_field(b's', owner.path.as_str(), owner.revision);
                 is_cross_key |= read.cross_key_schemas.contains(&owner.path);
             }
-            each.overrides.values().for_each(|key| input.key(key));
-            if is_cross_key && each.keys().any(KeyEffect::changes_origin) {
-                read_whole.extend(each.layers().map(|layer| &layer.path));
+            view_effect.overrides.values().for_each(|key| input.push_key(key));
+            if is_cross_key && view_effect.keys().any(KeyEffect::changes_origin) {
+                read_whole.extend(view_effect.layers().map(|layer| &layer.path));
             } else if read.all_descendants {
-                read_whole.insert(each.path());
+                read_whole.insert(view_effect.path());
             }
         }
         for path in read_whole {
-            input.field(b'c', path.as_str(), view.content_revision(path)?);
+            input.push_field(b'c', path.as_str(), view.content_revision(path)?);
         }
         Ok(Digest::of(&input.0))
     }

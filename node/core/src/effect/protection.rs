@@ -6,17 +6,17 @@ use super::{Effect, ViewEffect};
 use crate::cluster::ClusterRecord;
 use crate::hold::{Hold, freeze_at};
 use crate::ids::Timestamp;
-use crate::namespace::{ConfigNamespace, Workflow, each, effective_workflow};
+use crate::namespace::{ConfigNamespace, Workflow, effective_workflow, iter_lineage};
 
 /// True if the approvals and freezes of the first namespace of `lineage` also apply to the values that it inherits.
 pub fn is_protected(lineage: &[Arc<ConfigNamespace>], cluster: &ClusterRecord) -> bool {
-    cluster.protects_inherited(effective_workflow(each(lineage)))
+    cluster.protects_inherited(effective_workflow(iter_lineage(lineage)))
 }
 
 impl ViewEffect {
     /// The workflow that applies in the namespace.
     pub fn workflow(&self) -> Workflow {
-        effective_workflow(each(&self.lineage))
+        effective_workflow(iter_lineage(&self.lineage))
     }
 
     /// Approvals that a change of its values needs from people; 0 if it may be written directly.

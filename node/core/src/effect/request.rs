@@ -49,7 +49,7 @@ impl PublishRequest {
         let Some(edit) = lineage.first().and_then(|own| self.edit(own)) else {
             return Ok(None);
         };
-        let mut effect = Effect::of(view, lineage, &edit)?;
+        let mut effect = Effect::compute(view, lineage, &edit)?;
         if let Some((effect, recorded)) = effect.as_mut().zip(self.inheritance.as_ref()) {
             effect.add_reach(&recorded.reach);
         }

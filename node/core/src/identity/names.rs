@@ -81,18 +81,18 @@ fn unprefixed(name: &str) -> impl Iterator<Item = &str> {
     std::iter::once(name).chain(rests)
 }
 
-fn is_listed(patterns: &[&str], name: &str) -> bool {
+fn matches_any(patterns: &[&str], name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     unprefixed(&name).any(|name| patterns.iter().any(|pattern| glob_matches(pattern, name)))
 }
 
 pub(super) fn is_machine(name: &str) -> bool {
     // An EKS access entry can put the session name behind any prefix.
-    is_listed(MACHINES, name) || is_listed(GENERATED_SESSIONS, name)
+    matches_any(MACHINES, name) || matches_any(GENERATED_SESSIONS, name)
 }
 
 pub(super) fn is_shared_admin(name: &str) -> bool {
-    is_listed(SHARED_ADMINS, name)
+    matches_any(SHARED_ADMINS, name)
 }
 
 pub(super) fn is_ci_issuer(url: &str) -> bool {
@@ -157,7 +157,7 @@ impl<'a> AssumedRole<'a> {
         let instance = self.session.strip_prefix("i-");
         let is_instance = instance.is_some_and(|id| id.len() >= 8 && id.bytes().all(|byte| byte.is_ascii_hexdigit()));
         let is_timestamp = self.session.len() >= 19 && self.session.bytes().all(|byte| byte.is_ascii_digit());
-        is_session_name(self.session) && !is_instance && !is_timestamp && !is_listed(GENERATED_SESSIONS, self.session)
+        is_session_name(self.session) && !is_instance && !is_timestamp && !matches_any(GENERATED_SESSIONS, self.session)
     }
 }
 

@@ -31,14 +31,14 @@ fn with_aliases(aliases: &[(&str, &str)]) -> Identity {
 }
 
 #[test]
-fn the_default_trusts_nobody_and_is_valid() {
+fn default_identity_is_valid_and_trusts_nobody() {
     let identity = Identity::default();
     assert_eq!(identity.validate(), Ok(()));
     assert!(identity.issuers.is_empty() && identity.client_ca_pem.is_none() && !identity.anonymous_reads);
 }
 
 #[test]
-fn by_default_everybody_is_a_person_but_the_systems_and_the_break_glass_login() {
+fn default_excludes_system_and_break_glass_users() {
     let identity = Identity::default();
     for person in ["user:ada", "user:corp/ada", "user:mtls/ada", "user:corp/a/b"] {
         assert!(identity.is_human(&login(person)), "{person}");
@@ -55,11 +55,11 @@ fn by_default_everybody_is_a_person_but_the_systems_and_the_break_glass_login() 
     ] {
         assert!(!identity.is_human(&login(machine)), "{machine}");
     }
-    assert!(!identity.is_human(&Principal::courier()));
+    assert!(!identity.is_human(&Principal::operator()));
 }
 
 #[test]
-fn the_default_agrees_with_the_rule_without_a_cluster() {
+fn default_matches_principal_is_human() {
     let identity = Identity::default();
     for subject in [
         "user:ada",
@@ -75,7 +75,7 @@ fn the_default_agrees_with_the_rule_without_a_cluster() {
 }
 
 #[test]
-fn patterns_name_the_people_but_never_make_one_of_a_machine() {
+fn patterns_select_people_but_never_machines() {
     let mut identity = Identity::default();
     identity.humans.include = vec!["user:corp/*@example.com".to_owned()];
     identity.humans.exclude = vec!["user:corp/robot-*".to_owned()];
@@ -98,14 +98,14 @@ fn patterns_name_the_people_but_never_make_one_of_a_machine() {
 }
 
 #[test]
-fn a_machine_login_of_a_person_is_that_person_and_the_other_way_round() {
+fn alias_target_decides_whether_login_is_person() {
     let identity = with_aliases(&[("user:kubernetes-admin", "user:ada"), ("user:bob", "user:system:bot")]);
     assert!(identity.is_human(&login("user:kubernetes-admin")));
     assert!(!identity.is_human(&login("user:bob")));
 }
 
 #[test]
-fn stars_stand_for_any_text() {
+fn glob_star_matches_any_text() {
     for (pattern, text, expected) in [
         ("user:ada", "user:ada", true),
         ("user:ada", "user:adam", false),
@@ -126,7 +126,7 @@ fn stars_stand_for_any_text() {
 }
 
 #[test]
-fn an_alias_gives_the_person_and_keeps_groups_and_address() {
+fn alias_resolution_keeps_groups_and_address() {
     let identity = with_aliases(&[("user:corp/ada@example.com", "user:ada")]);
     let actor = Actor {
         principal: login("user:corp/ada@example.com"),
@@ -140,24 +140,27 @@ fn an_alias_gives_the_person_and_keeps_groups_and_address() {
 }
 
 #[test]
-fn people_of_two_realms_are_compared_only_when_all_are_mapped() {
+fn people_across_realms_are_comparable_only_when_mapped() {
     let none = Identity::default();
     let (ada, bob, corp) = (login("user:ada"), login("user:bob"), login("user:corp/ada"));
-    assert_eq!(none.comparable(&[]), Ok(()));
-    assert_eq!(none.comparable(&[&ada, &bob]), Ok(()));
-    assert_eq!(none.comparable(&[&ada, &corp]), Err(ada.clone()));
+    assert_eq!(none.check_comparable(&[]), Ok(()));
+    assert_eq!(none.check_comparable(&[&ada, &bob]), Ok(()));
+    assert_eq!(none.check_comparable(&[&ada, &corp]), Err(ada.clone()));
 
     let mapped = with_aliases(&[("user:corp/ada", "user:ada")]);
     assert_eq!(
-        mapped.comparable(&[&corp, &bob]),
+        mapped.check_comparable(&[&corp, &bob]),
         Ok(()),
         "the person is of the realm of the others"
     );
     let apart = with_aliases(&[("user:corp/bo", "user:corp/bob")]);
-    assert_eq!(apart.comparable(&[&login("user:corp/bo"), &ada]), Err(ada.clone()));
+    assert_eq!(
+        apart.check_comparable(&[&login("user:corp/bo"), &ada]),
+        Err(ada.clone())
+    );
     let both = with_aliases(&[("user:corp/bo", "user:corp/bob"), ("user:al", "user:ada")]);
     assert_eq!(
-        both.comparable(&[&login("user:corp/bo"), &ada]),
+        both.check_comparable(&[&login("user:corp/bo"), &ada]),
         Ok(()),
         "both persons are named"
     );
@@ -169,11 +172,11 @@ fn machines_do_not_make_people_incomparable() {
     let people = [login("user:corp/ada"), login("user:corp/bob")];
     for machine in ["key:ci", "serviceaccount:apps/ci", "user:kubernetes-admin"] {
         let logins = [&login(machine), &people[0], &people[1]];
-        assert_eq!(identity.comparable(&logins), Ok(()), "{machine}");
+        assert_eq!(identity.check_comparable(&logins), Ok(()), "{machine}");
     }
 }
 
-fn refused(change: impl FnOnce(&mut Identity)) -> String {
+fn invalid_field_after(change: impl FnOnce(&mut Identity)) -> String {
     let mut identity = Identity {
         issuers: vec![issuer()],
         ..Identity::default()
@@ -184,10 +187,10 @@ fn refused(change: impl FnOnce(&mut Identity)) -> String {
 }
 
 #[test]
-fn what_is_wrong_with_an_issuer_is_named() {
+fn invalid_issuer_error_names_field() {
     for realm in ["", "kubernetes", "mtls", "anonymous", "A", "a/b", "-a", "a b"] {
         assert_eq!(
-            refused(|identity| realm.clone_into(&mut identity.issuers[0].realm)),
+            invalid_field_after(|identity| realm.clone_into(&mut identity.issuers[0].realm)),
             "issuers[0].realm"
         );
     }
@@ -202,65 +205,71 @@ fn what_is_wrong_with_an_issuer_is_named() {
         "",
     ] {
         assert_eq!(
-            refused(|identity| url.clone_into(&mut identity.issuers[0].url)),
+            invalid_field_after(|identity| url.clone_into(&mut identity.issuers[0].url)),
             "issuers[0].url"
         );
     }
     assert_eq!(
-        refused(|identity| identity.issuers[0].audiences.clear()),
+        invalid_field_after(|identity| identity.issuers[0].audiences.clear()),
         "issuers[0].audiences"
     );
     assert_eq!(
-        refused(|identity| identity.issuers[0].algorithms.clear()),
+        invalid_field_after(|identity| identity.issuers[0].algorithms.clear()),
         "issuers[0].algorithms"
     );
     assert_eq!(
-        refused(|identity| identity.issuers[0].username_claim.clear()),
+        invalid_field_after(|identity| identity.issuers[0].username_claim.clear()),
         "issuers[0].usernameClaim"
     );
     assert_eq!(
-        refused(|identity| identity.issuers[0].groups_claim = Some(String::new())),
+        invalid_field_after(|identity| identity.issuers[0].groups_claim = Some(String::new())),
         "issuers[0].groupsClaim"
     );
     for jwks in ["", "{}", "{\"keys\":[]}", "[]"] {
         let keys = IssuerKeys::Inline(jwks.to_owned());
         assert_eq!(
-            refused(|identity| identity.issuers[0].keys = keys),
+            invalid_field_after(|identity| identity.issuers[0].keys = keys),
             "issuers[0].keys.inline"
         );
     }
     let keys = IssuerKeys::Url("http://a".to_owned());
     assert_eq!(
-        refused(|identity| identity.issuers[0].keys = keys),
+        invalid_field_after(|identity| identity.issuers[0].keys = keys),
         "issuers[0].keys.url"
     );
     assert_eq!(
-        refused(|identity| identity.issuers[0].ca_pem = Some("x".to_owned())),
+        invalid_field_after(|identity| identity.issuers[0].ca_pem = Some("x".to_owned())),
         "issuers[0].caPem"
     );
     let account = |identity: &mut Identity| identity.issuers[0].subjects = IssuerSubjects::ServiceAccounts;
     assert_eq!(
-        refused(account),
+        invalid_field_after(account),
         "issuers[0].realm",
         "service accounts are of the realm kubernetes"
     );
-    assert_eq!(refused(|identity| identity.issuers.push(issuer())), "issuers[1].realm");
-    assert_eq!(refused(|identity| identity.issuers = vec![issuer(); 17]), "issuers");
+    assert_eq!(
+        invalid_field_after(|identity| identity.issuers.push(issuer())),
+        "issuers[1].realm"
+    );
+    assert_eq!(
+        invalid_field_after(|identity| identity.issuers = vec![issuer(); 17]),
+        "issuers"
+    );
 }
 
 #[test]
-fn what_is_wrong_with_the_rest_is_named() {
+fn invalid_identity_error_names_field() {
     let secret = "-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----";
     assert_eq!(
-        refused(|identity| identity.client_ca_pem = Some(secret.to_owned())),
+        invalid_field_after(|identity| identity.client_ca_pem = Some(secret.to_owned())),
         "clientCaPem"
     );
     assert_eq!(
-        refused(|identity| identity.humans.include = vec!["ada".to_owned()]),
+        invalid_field_after(|identity| identity.humans.include = vec!["ada".to_owned()]),
         "humans.include[0]"
     );
     assert_eq!(
-        refused(|identity| identity.humans.exclude = vec!["user:a".to_owned(); 65]),
+        invalid_field_after(|identity| identity.humans.exclude = vec!["user:a".to_owned(); 65]),
         "humans.exclude"
     );
     for (from, to) in [
@@ -271,16 +280,19 @@ fn what_is_wrong_with_the_rest_is_named() {
     ] {
         let aliases = with_aliases(&[(from, to)]).aliases;
         assert_eq!(
-            refused(|identity| identity.aliases = aliases),
+            invalid_field_after(|identity| identity.aliases = aliases),
             format!("aliases[{from}]")
         );
     }
     let chain = with_aliases(&[("user:a", "user:b"), ("user:b", "user:c")]).aliases;
-    assert_eq!(refused(|identity| identity.aliases = chain), "aliases[user:a]");
+    assert_eq!(
+        invalid_field_after(|identity| identity.aliases = chain),
+        "aliases[user:a]"
+    );
 }
 
 #[test]
-fn a_document_names_what_it_sets_and_nothing_unknown() {
+fn deserialization_fills_defaults_and_rejects_unknown_input() {
     let text =
         r#"{"issuers":[{"realm":"corp","url":"https://a","audiences":["b"]}],"aliases":{"user:corp/a":"user:b"}}"#;
     let identity: Identity = serde_json::from_str(text).expect("a valid document");

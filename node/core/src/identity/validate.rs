@@ -15,8 +15,8 @@ pub struct IdentityError {
     pub limit: String,
 }
 
-fn require(holds: bool, field: impl Into<String>, limit: impl Into<String>) -> Result<(), IdentityError> {
-    if holds {
+fn require(is_valid: bool, field: impl Into<String>, limit: impl Into<String>) -> Result<(), IdentityError> {
+    if is_valid {
         return Ok(());
     }
     Err(IdentityError {
@@ -25,104 +25,112 @@ fn require(holds: bool, field: impl Into<String>, limit: impl Into<String>) -> R
     })
 }
 
-pub(super) fn identity(identity: &Identity) -> Result<(), IdentityError> {
+pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError> {
     let limit = format!("at most {} issuers", Identity::MAX_ISSUERS);
     require(identity.issuers.len() <= Identity::MAX_ISSUERS, "issuers", limit)?;
     let (mut realms, mut urls) = (BTreeSet::new(), BTreeSet::new());
     for (index, checked) in identity.issuers.iter().enumerate() {
-        let at = format!("issuers[{index}]");
-        issuer(&at, checked)?;
-        let of_its_own = "of no other issuer";
-        require(realms.insert(checked.realm.as_str()), format!("{at}.realm"), of_its_own)?;
-        require(urls.insert(checked.url.as_str()), format!("{at}.url"), of_its_own)?;
+        let path = format!("issuers[{index}]");
+        validate_issuer(&path, checked)?;
+        let must_be_unique = "of no other issuer";
+        require(
+            realms.insert(checked.realm.as_str()),
+            format!("{path}.realm"),
+            must_be_unique,
+        )?;
+        require(urls.insert(checked.url.as_str()), format!("{path}.url"), must_be_unique)?;
     }
-    pem("clientCaPem", identity.client_ca_pem.as_deref())?;
+    validate_pem("clientCaPem", identity.client_ca_pem.as_deref())?;
     let is_user = |pattern: &str| pattern.starts_with("user:");
     let is_subject = |pattern: &str| is_user(pattern) || pattern.starts_with("group:");
     let humans = &identity.humans;
-    patterns(
+    validate_patterns(
         "humans.include",
         &humans.include,
         "user: or group: and a name with *",
         is_subject,
     )?;
-    patterns("humans.exclude", &humans.exclude, "user: and a name with *", is_user)?;
+    validate_patterns("humans.exclude", &humans.exclude, "user: and a name with *", is_user)?;
     let role = "a role ARN with *, without the role's path, such as arn:aws:iam::111122223333:role/Developer";
-    patterns("awsRoles", &identity.aws_roles, role, |pattern| {
+    validate_patterns("awsRoles", &identity.aws_roles, role, |pattern| {
         glob_matches("arn:aws*:iam::*:role/*", pattern) && pattern.matches('/').count() == 1
     })?;
-    aliases(identity)
+    validate_aliases(identity)
 }
 
-fn issuer(at: &str, issuer: &Issuer) -> Result<(), IdentityError> {
+fn validate_issuer(at: &str, issuer: &Issuer) -> Result<(), IdentityError> {
     let field = |name: &str| format!("{at}.{name}");
     match issuer.subjects {
         IssuerSubjects::People | IssuerSubjects::Machines => {
             let reserved = [KUBERNETES_REALM, CERTIFICATE_REALM, ANONYMOUS_REALM];
             let limit = format!("1 to 63 of [a-z0-9.-], and none of {}", reserved.join(", "));
-            let holds = is_realm(&issuer.realm) && !reserved.contains(&issuer.realm.as_str());
-            require(holds, field("realm"), limit)?;
+            let is_valid = is_realm(&issuer.realm) && !reserved.contains(&issuer.realm.as_str());
+            require(is_valid, field("realm"), limit)?;
         }
         IssuerSubjects::ServiceAccounts => {
             let limit = format!("{KUBERNETES_REALM} for service accounts");
             require(issuer.realm == KUBERNETES_REALM, field("realm"), limit)?;
         }
     }
-    url(&field("url"), &issuer.url)?;
+    validate_url(&field("url"), &issuer.url)?;
     let limit = format!(
         "1 to {} audiences of 1 to {} bytes",
         Identity::MAX_AUDIENCES,
         Identity::MAX_TEXT_BYTES
     );
     let audiences = (1..=Identity::MAX_AUDIENCES).contains(&issuer.audiences.len());
-    let audiences = audiences && issuer.audiences.iter().all(|audience| is_text(audience));
+    let audiences = audiences && issuer.audiences.iter().all(|audience| is_valid_text(audience));
     require(audiences, field("audiences"), limit)?;
-    let once: BTreeSet<_> = issuer.algorithms.iter().collect();
-    let algorithms = !once.is_empty() && once.len() == issuer.algorithms.len();
+    let distinct: BTreeSet<_> = issuer.algorithms.iter().collect();
+    let algorithms = !distinct.is_empty() && distinct.len() == issuer.algorithms.len();
     require(algorithms, field("algorithms"), "at least one algorithm, each once")?;
     let limit = format!("1 to {} bytes", Identity::MAX_TEXT_BYTES);
-    require(is_text(&issuer.username_claim), field("usernameClaim"), limit.clone())?;
-    let groups = issuer.groups_claim.as_deref().is_none_or(is_text);
+    require(
+        is_valid_text(&issuer.username_claim),
+        field("usernameClaim"),
+        limit.clone(),
+    )?;
+    let groups = issuer.groups_claim.as_deref().is_none_or(is_valid_text);
     require(groups, field("groupsClaim"), limit)?;
     match &issuer.keys {
         IssuerKeys::Discovery => {}
-        IssuerKeys::Url(at) => url(&field("keys.url"), at)?,
-        IssuerKeys::Inline(text) => jwks(&field("keys.inline"), text)?,
+        IssuerKeys::Url(at) => validate_url(&field("keys.url"), at)?,
+        IssuerKeys::Inline(text) => validate_jwks(&field("keys.inline"), text)?,
     }
     if let Some(client) = &issuer.console {
-        console(&field("console"), issuer, client)?;
+        validate_console(&field("console"), issuer, client)?;
     }
-    pem(&field("caPem"), issuer.ca_pem.as_deref())
+    validate_pem(&field("caPem"), issuer.ca_pem.as_deref())
 }
 
-fn console(at: &str, issuer: &Issuer, client: &super::ConsoleClient) -> Result<(), IdentityError> {
+fn validate_console(path: &str, issuer: &Issuer, client: &super::ConsoleClient) -> Result<(), IdentityError> {
     require(
         issuer.subjects == IssuerSubjects::People,
-        at,
+        path,
         "only on an issuer of people",
     )?;
     let is_audience = issuer.audiences.contains(&client.client_id);
-    require(is_audience, format!("{at}.clientId"), "one of the issuer's audiences")?;
-    let most = Identity::MAX_AUDIENCES;
-    let is_scope = |scope: &String| is_text(scope) && !scope.contains(' ');
-    let holds = client.scopes.len() <= most && client.scopes.iter().all(is_scope);
+    require(is_audience, format!("{path}.clientId"), "one of the issuer's audiences")?;
+    let max = Identity::MAX_AUDIENCES;
+    let is_scope = |scope: &String| is_valid_text(scope) && !scope.contains(' ');
+    let is_valid = client.scopes.len() <= max && client.scopes.iter().all(is_scope);
     require(
-        holds,
-        format!("{at}.scopes"),
-        format!("at most {most} scopes, each without spaces"),
+        is_valid,
+        format!("{path}.scopes"),
+        format!("at most {max} scopes, each without spaces"),
     )?;
     let is_host = |host: &str| {
-        is_text(host)
+        is_valid_text(host)
             && host
                 .bytes()
                 .all(|byte| byte.is_ascii_alphanumeric() || b".-:".contains(&byte))
     };
     let is_origin = |origin: &String| origin.strip_prefix("https://").is_some_and(is_host);
-    let holds = client.origins.len() <= most && client.origins.iter().all(is_origin);
+    let is_valid = client.origins.len() <= max && client.origins.iter().all(is_origin);
     require(
-        holds,
-        format!("{at}.origins"),
-        format!("at most {most} origins such as https://login.example.com"),
+        is_valid,
+        format!("{path}.origins"),
+        format!("at most {max} origins such as https://login.example.com"),
     )
 }
 
@@ -133,31 +141,31 @@ fn is_realm(text: &str) -> bool {
     bytes.len() <= 63 && edge(bytes.first()) && edge(bytes.last()) && bytes.iter().all(inner)
 }
 
-fn is_text(text: &str) -> bool {
+fn is_valid_text(text: &str) -> bool {
     (1..=Identity::MAX_TEXT_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
 }
 
 /// Plain http would let anybody on the way hand out keys.
-fn url(field: &str, text: &str) -> Result<(), IdentityError> {
+fn validate_url(field: &str, text: &str) -> Result<(), IdentityError> {
     let host = text.strip_prefix("https://").and_then(|rest| rest.split('/').next());
     let plain = |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'?' | b'#' | b'@' | b'"' | b'<' | b'>' | b'\\');
-    let holds =
+    let is_valid =
         host.is_some_and(|host| !host.is_empty()) && text.len() <= Identity::MAX_URL_BYTES && text.bytes().all(plain);
     let limit = format!(
         "an https URL of at most {} bytes without user, query and fragment",
         Identity::MAX_URL_BYTES
     );
-    require(holds, field, limit)
+    require(is_valid, field, limit)
 }
 
-fn jwks(field: &str, text: &str) -> Result<(), IdentityError> {
+fn validate_jwks(field: &str, text: &str) -> Result<(), IdentityError> {
     let parsed: Option<serde_json::Value> = serde_json::from_str(text).ok();
     let has_keys = parsed.is_some_and(|jwks| jwks["keys"].as_array().is_some_and(|keys| !keys.is_empty()));
     let limit = format!("a JWKS of at most {} bytes with a key", Identity::MAX_KEYS_BYTES);
     require(has_keys && text.len() <= Identity::MAX_KEYS_BYTES, field, limit)
 }
 
-fn pem(field: &str, text: Option<&str>) -> Result<(), IdentityError> {
+fn validate_pem(field: &str, text: Option<&str>) -> Result<(), IdentityError> {
     let is_pem = |text: &str| {
         text.len() <= Identity::MAX_KEYS_BYTES
             && text.contains("-----BEGIN CERTIFICATE-----")
@@ -171,7 +179,7 @@ fn pem(field: &str, text: Option<&str>) -> Result<(), IdentityError> {
     require(text.is_none_or(is_pem), field, limit)
 }
 
-fn patterns(
+fn validate_patterns(
     field: &str,
     patterns: &[String],
     form: &str,
@@ -181,13 +189,13 @@ fn patterns(
     require(patterns.len() <= Identity::MAX_PATTERNS, field, limit)?;
     for (index, pattern) in patterns.iter().enumerate() {
         let limit = format!("{form}, at most {} bytes", Identity::MAX_TEXT_BYTES);
-        let holds = has_form(pattern) && is_text(pattern);
-        require(holds, format!("{field}[{index}]"), limit)?;
+        let is_valid = has_form(pattern) && is_valid_text(pattern);
+        require(is_valid, format!("{field}[{index}]"), limit)?;
     }
     Ok(())
 }
 
-fn aliases(identity: &Identity) -> Result<(), IdentityError> {
+fn validate_aliases(identity: &Identity) -> Result<(), IdentityError> {
     let limit = format!("at most {} aliases", Identity::MAX_ALIASES);
     require(identity.aliases.len() <= Identity::MAX_ALIASES, "aliases", limit)?;
     let is_login = |principal: &Principal| {
@@ -207,8 +215,8 @@ fn aliases(identity: &Identity) -> Result<(), IdentityError> {
                 require(!is_person && named == *person, field.clone(), limit)?;
             }
         }
-        let is_end = !identity.aliases.contains_key(person);
-        require(is_end, field, "a person who is not itself a login in the aliases")?;
+        let is_unchained = !identity.aliases.contains_key(person);
+        require(is_unchained, field, "a person who is not itself a login in the aliases")?;
     }
     Ok(())
 }

@@ -82,14 +82,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_spelling_has_one_canonical_form() {
+    fn equivalent_periods_share_canonical_form() {
         for (given, canonical) in [("0m", "0s"), ("90m", "1h30m"), ("1h0m0s", "1h"), ("1s168h", "7d1s")] {
             assert_eq!(Period::parse(given).map(|it| it.to_string()).as_deref(), Ok(canonical));
         }
     }
 
     #[test]
-    fn anything_else_is_refused() {
+    fn malformed_periods_are_rejected() {
         for text in [
             "", "1", "h", "1.5h", "-1h", "+1h", "1H", "1h 30m", "500ms", "1w", "99999d", "１h",
         ] {

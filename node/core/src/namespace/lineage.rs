@@ -7,7 +7,7 @@ use crate::access::{Action, Role, allows};
 use crate::principal::{Actor, Principal};
 
 /// The namespaces of a lineage.
-pub fn each(lineage: &[Arc<ConfigNamespace>]) -> impl Iterator<Item = &ConfigNamespace> + Clone {
+pub fn iter_lineage(lineage: &[Arc<ConfigNamespace>]) -> impl Iterator<Item = &ConfigNamespace> + Clone {
     lineage.iter().map(Arc::as_ref)
 }
 
@@ -28,19 +28,23 @@ pub fn strongest_role<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>
 
 /// May `actor` do `action` in the first namespace of `lineage`? Roles as in [`strongest_role`], rights as in
 /// [`allows`].
-pub fn may<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>, actor: &Actor, action: Action) -> bool {
+pub fn is_authorized<'a>(
+    lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
+    actor: &Actor,
+    action: Action,
+) -> bool {
     strongest_role(lineage, actor).is_some_and(|role| allows(role, action))
 }
 
 /// True if `role` lets `subject` do `action`, which its roles in the first namespace of `lineage` do not. The operator's viewer
 /// role does not count: it only reads in order to project, and projections leave secrets out.
 pub(crate) fn is_new_right(lineage: &[Arc<ConfigNamespace>], role: Role, subject: &Principal, action: Action) -> bool {
-    let is_operator = role == Role::Viewer && *subject == Principal::courier();
-    !is_operator && allows(role, action) && !may(each(lineage), &Actor::new(subject.clone()), action)
+    let is_operator = role == Role::Viewer && *subject == Principal::operator();
+    !is_operator && allows(role, action) && !is_authorized(iter_lineage(lineage), &Actor::new(subject.clone()), action)
 }
 
 /// True if `roles` let some subject do `action` that may not do it in the first namespace of `lineage`.
-pub fn grants_new(roles: &RoleAssignments, lineage: &[Arc<ConfigNamespace>], action: Action) -> bool {
+pub fn grants_new_right(roles: &RoleAssignments, lineage: &[Arc<ConfigNamespace>], action: Action) -> bool {
     let mut roles = roles.iter();
     roles.any(|(role, subjects)| subjects.iter().any(|it| is_new_right(lineage, *role, it, action)))
 }
@@ -55,7 +59,7 @@ pub fn effective_workflow<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamesp
 }
 
 /// The namespaces of `lineage` that its first one inherits from, itself included: up to the first that cuts inheritance.
-pub fn inherited<'a>(
+pub fn inheritance_chain<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
 ) -> impl Iterator<Item = &'a ConfigNamespace> {
     let mut is_cut = false;
@@ -70,7 +74,7 @@ pub fn inherited<'a>(
 pub fn schema_lineage<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
 ) -> impl Iterator<Item = &'a ConfigNamespace> {
-    inherited(lineage).filter(|namespace| namespace.settings.governance.schema.is_some())
+    inheritance_chain(lineage).filter(|namespace| namespace.settings.governance.schema.is_some())
 }
 
 /// How long versions stay in the first namespace of `lineage`; none: for ever.
@@ -82,8 +86,8 @@ pub fn effective_retention<'a>(lineage: impl IntoIterator<Item = &'a ConfigNames
 
 /// The channels open in the first namespace of `lineage`.
 pub fn effective_channels<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace> + Clone) -> Channels {
-    let said = effective_workflow(lineage.clone()).channels;
-    said.unwrap_or_else(|| {
+    let configured = effective_workflow(lineage.clone()).channels;
+    configured.unwrap_or_else(|| {
         let managed = lineage
             .into_iter()
             .next()

@@ -196,7 +196,7 @@ pub enum Rejection {
     #[error("precondition failed: read the current value and retry")]
     PreconditionFailed,
     /// Direct writes are off in this namespace.
-    #[error("{}; submit a publish request", approval_required(namespace, cause))]
+    #[error("{}; submit a publish request", approval_required_message(namespace, cause))]
     ApprovalRequired {
         /// The namespace.
         namespace: NamespacePath,
@@ -238,7 +238,7 @@ pub enum Rejection {
         occupant: String,
     },
     /// The namespace, schema or key has moved on.
-    #[error("{}", moved_on(what, *actual, *expected))]
+    #[error("{}", revision_mismatch_message(what, *actual, *expected))]
     RevisionMismatch {
         /// What was to be changed.
         what: String,
@@ -382,7 +382,7 @@ const NO_SEALING_KEY: &str = "the nodes have no sealing key; set spec.encryption
 const STORED_IN_PLAIN_TEXT: &str = "this value was stored in plain text before a schema said so; submit a new value, \
                                     which will be protected";
 
-fn approval_required(namespace: &NamespacePath, cause: &str) -> String {
+fn approval_required_message(namespace: &NamespacePath, cause: &str) -> String {
     if cause.is_empty() {
         format!("{namespace} requires approval")
     } else {
@@ -391,7 +391,7 @@ fn approval_required(namespace: &NamespacePath, cause: &str) -> String {
 }
 
 /// Why `what` is not at the revision that a caller expected: 0 stands for "is not there".
-fn moved_on(what: &str, actual: u64, expected: u64) -> String {
+fn revision_mismatch_message(what: &str, actual: u64, expected: u64) -> String {
     match (actual, expected) {
         (_, 0) => format!("{what} exists already; read it, and change what is there"),
         (0, _) => format!("{what} does not exist any more"),

@@ -145,7 +145,7 @@ impl RequestSpec {
     pub const MAX_OBJECT_BYTES: usize = 1024 * 1024;
 
     /// A spec for `changes`, without a reason; none if there is no change.
-    pub fn of_changes(namespace_ref: String, changes: impl IntoIterator<Item = KeyChange>) -> Option<Self> {
+    pub fn from_changes(namespace_ref: String, changes: impl IntoIterator<Item = KeyChange>) -> Option<Self> {
         let mut changes = changes.into_iter();
         let first = changes.next()?;
         Some(Self {
@@ -169,8 +169,8 @@ impl RequestSpec {
         if self.expected_revision.is_some() {
             return EFFECTIVE_VIEWS;
         }
-        let of_keys = self.keys().map(ConfigKey::cluster_version);
-        of_keys.fold(1 + u16::from(self.is_set() || !self.terms.is_empty()), u16::max)
+        let key_versions = self.keys().map(ConfigKey::cluster_version);
+        key_versions.fold(1 + u16::from(self.is_set() || !self.terms.is_empty()), u16::max)
     }
 
     /// True if it has more than one key.
@@ -238,15 +238,18 @@ impl PublishRequest {
 
     /// Every key, in the requester's order; none for a governance change.
     pub fn changes(&self) -> impl Iterator<Item = RequestedChange<'_>> {
-        let asked = self.spec().into_iter().flat_map(RequestSpec::change_refs);
-        asked.enumerate().map(|(index, asked)| {
+        let requested = self.spec().into_iter().flat_map(RequestSpec::change_refs);
+        requested.enumerate().map(|(index, requested)| {
             let state = self.key_states.get(index);
             RequestedChange {
-                key: asked.key,
-                operation: asked.operation,
-                to_version: asked.to_version,
-                expected_version: asked.expected_version,
-                value: state.map_or(&self.value, |state| &state.value).as_ref().or(asked.value),
+                key: requested.key,
+                operation: requested.operation,
+                to_version: requested.to_version,
+                expected_version: requested.expected_version,
+                value: state
+                    .map_or(&self.value, |state| &state.value)
+                    .as_ref()
+                    .or(requested.value),
                 base_version: state.map_or(self.base_version, |state| state.base_version),
                 is_sensitive: state.map_or(self.is_sensitive, |state| state.is_sensitive),
                 is_unchanged: state.is_some_and(|state| state.is_unchanged),

@@ -8,7 +8,7 @@ use super::PublishRequest;
 use crate::digest::Digest;
 use crate::entry::Origin;
 use crate::ids::ConfigKey;
-use crate::verdict::Reach;
+use crate::verdict::OverrideImpact;
 
 /// Recorded from cluster version 3 on, for each request that can alter an effective view.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,8 +21,8 @@ pub struct Inheritance {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revealed: Option<Digest>,
     /// The descendants that it was found to reach in spite of their own values, at any decision so far.
-    #[serde(skip_serializing_if = "Reach::is_empty")]
-    pub reach: Reach,
+    #[serde(skip_serializing_if = "OverrideImpact::is_empty")]
+    pub reach: OverrideImpact,
     /// A governance change needs more approvals than usual because of the values that it changes. Publishers may give those.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub counts_publishers: bool,

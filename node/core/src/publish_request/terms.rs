@@ -32,21 +32,21 @@ impl Terms {
     /// The digest of a request with these terms whose changes have the digest `content`.
     pub fn bind(self, content: Digest) -> Digest {
         #[derive(Serialize)]
-        struct Bound {
+        struct TermsDigestInput {
             content: Digest,
             terms: Terms,
         }
         if self.is_empty() {
             return content;
         }
-        Digest::of_canonical(&Bound { content, terms: self })
+        Digest::of_canonical(&TermsDigestInput { content, terms: self })
     }
 }
 
 /// Who undid a published request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Undone {
+pub struct UndoRecord {
     /// Its requester, a publisher or the operator.
     pub by: Principal,
     /// Proposal time.

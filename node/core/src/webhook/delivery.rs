@@ -144,7 +144,7 @@ impl Delivery {
     pub const MAX_RESULT_BYTES: usize = 256;
     /// Pauses after the first, second, … failed attempt in seconds: about three days in all, as Standard Webhooks 1.0
     /// recommends. The attempt after the last pause is the last.
-    pub const PAUSES_S: [u32; 9] = [
+    pub const RETRY_DELAYS_S: [u32; 9] = [
         5,
         5 * 60,
         30 * 60,
@@ -162,7 +162,7 @@ impl Delivery {
     /// How much jitter may lengthen a pause: a quarter of it.
     pub const JITTER_SHARE: i64 = 4;
 
-    pub(super) fn due(
+    pub(super) fn new(
         namespace: &NamespacePath,
         target: &TargetName,
         event: WebhookEvent,
@@ -189,17 +189,19 @@ impl Delivery {
     /// `jitter_permille` (0 to 1000, more counts as 1000) lengthens the pause by up to a quarter, so that targets that
     /// failed together are not tried together.
     #[must_use]
-    pub fn after(self, result: DeliveryResult, at: Timestamp, jitter_permille: u16) -> Self {
+    pub fn after_attempt(self, result: DeliveryResult, at: Timestamp, jitter_permille: u16) -> Self {
         if self.state.is_final() {
             return self;
         }
         let attempts = self.attempts.saturating_add(1);
-        let (state, pause_s) = match (verdict(result), Self::PAUSES_S.get(attempts as usize - 1)) {
-            (Verdict::Done, _) => (DeliveryState::Delivered, 0),
-            (Verdict::GiveUp, _) | (Verdict::TryAgain { .. }, None) => (DeliveryState::Dead, 0),
-            (Verdict::TryAgain { not_before_s }, Some(pause_s)) => (DeliveryState::Pending, not_before_s.max(*pause_s)),
+        let (state, delay_s) = match (retry_decision(result), Self::RETRY_DELAYS_S.get(attempts as usize - 1)) {
+            (RetryDecision::Done, _) => (DeliveryState::Delivered, 0),
+            (RetryDecision::GiveUp, _) | (RetryDecision::Retry { .. }, None) => (DeliveryState::Dead, 0),
+            (RetryDecision::Retry { not_before_s }, Some(delay_s)) => {
+                (DeliveryState::Pending, not_before_s.max(*delay_s))
+            }
         };
-        let wait_ms = i64::from(pause_s) * 1000;
+        let wait_ms = i64::from(delay_s) * 1000;
         let jitter_ms = wait_ms * i64::from(jitter_permille.min(1000)) / 1000 / Self::JITTER_SHARE;
         Self {
             attempts,
@@ -211,34 +213,34 @@ impl Delivery {
     }
 }
 
-const _: () = assert!(Delivery::MAX_ATTEMPTS as usize == Delivery::PAUSES_S.len() + 1);
+const _: () = assert!(Delivery::MAX_ATTEMPTS as usize == Delivery::RETRY_DELAYS_S.len() + 1);
 
-enum Verdict {
+enum RetryDecision {
     Done,
-    TryAgain { not_before_s: u32 },
+    Retry { not_before_s: u32 },
     GiveUp,
 }
 
-fn verdict(result: DeliveryResult) -> Verdict {
+fn retry_decision(result: DeliveryResult) -> RetryDecision {
     match result {
-        DeliveryResult::Delivered { .. } => Verdict::Done,
-        DeliveryResult::Refused { status: 410, .. } => Verdict::GiveUp,
+        DeliveryResult::Delivered { .. } => RetryDecision::Done,
+        DeliveryResult::Refused { status: 410, .. } => RetryDecision::GiveUp,
         DeliveryResult::Refused {
             status: 429 | 503,
             retry_after_s,
-        } => Verdict::TryAgain {
+        } => RetryDecision::Retry {
             not_before_s: retry_after_s.unwrap_or(0).min(Delivery::MAX_RETRY_AFTER_S),
         },
-        DeliveryResult::Refused { .. } => Verdict::TryAgain { not_before_s: 0 },
+        DeliveryResult::Refused { .. } => RetryDecision::Retry { not_before_s: 0 },
         DeliveryResult::Failed { cause } => match cause {
-            FailureCause::TargetRemoved => Verdict::GiveUp,
+            FailureCause::TargetRemoved => RetryDecision::GiveUp,
             FailureCause::SecretUnusable
             | FailureCause::NameUnresolved
             | FailureCause::AddressForbidden
             | FailureCause::ConnectFailed
             | FailureCause::TlsFailed
             | FailureCause::TimedOut
-            | FailureCause::AnswerBroken => Verdict::TryAgain { not_before_s: 0 },
+            | FailureCause::AnswerBroken => RetryDecision::Retry { not_before_s: 0 },
         },
     }
 }

@@ -31,14 +31,14 @@ impl WebhookHeaders {
         let mut headers = BTreeMap::new();
         for (given, value) in given {
             let name = given.to_ascii_lowercase();
-            let refused = |detail| WebhookError::Header {
+            let reject = |detail| WebhookError::Header {
                 name: given.chars().take(Self::MAX_NAME_BYTES).collect(),
                 detail,
             };
-            check_name(&name).map_err(refused)?;
-            check_value(&name, &value).map_err(refused)?;
+            check_name(&name).map_err(reject)?;
+            check_value(&name, &value).map_err(reject)?;
             if headers.insert(name, value).is_some() {
-                return Err(refused("it is given twice; upper and lower case mean the same"));
+                return Err(reject("it is given twice; upper and lower case mean the same"));
             }
         }
         Ok(Self(headers))
@@ -74,8 +74,8 @@ impl From<WebhookHeaders> for BTreeMap<String, String> {
 }
 
 fn check_name(name: &str) -> Result<(), &'static str> {
-    let is_fine = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'-' | b'_');
-    if !(1..=WebhookHeaders::MAX_NAME_BYTES).contains(&name.len()) || !name.bytes().all(is_fine) {
+    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'-' | b'_');
+    if !(1..=WebhookHeaders::MAX_NAME_BYTES).contains(&name.len()) || !name.bytes().all(is_allowed) {
         return Err("a name has 1 to 64 letters, digits, - and _");
     }
     match name {

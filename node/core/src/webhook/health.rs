@@ -74,18 +74,18 @@ impl TargetHealth {
 
     /// Counts one more delivery. True if it has a place among those that wait; it is given up at once otherwise.
     #[must_use]
-    pub fn take_place(&mut self) -> bool {
-        let has_place = self.waiting < Self::MAX_WAITING;
-        if has_place {
+    pub fn try_enqueue(&mut self) -> bool {
+        let has_capacity = self.waiting < Self::MAX_WAITING;
+        if has_capacity {
             self.waiting += 1;
         } else {
             self.dead += 1;
         }
-        has_place
+        has_capacity
     }
 
     /// Counts the attempt that ended with `result` at `at` and left `delivery` as it is.
-    pub fn attempted(&mut self, delivery: &Delivery, result: DeliveryResult, at: Timestamp) {
+    pub fn record_attempt(&mut self, delivery: &Delivery, result: DeliveryResult, at: Timestamp) {
         match delivery.state {
             DeliveryState::Pending => {}
             DeliveryState::Delivered => self.delivered += 1,

@@ -22,7 +22,7 @@ pub enum WebhookHost<'a> {
     Address(IpAddr),
 }
 
-struct Parts<'a> {
+struct UrlComponents<'a> {
     is_https: bool,
     host: WebhookHost<'a>,
     port: Option<u16>,
@@ -40,7 +40,7 @@ impl WebhookUrl {
     /// # Errors
     /// [`WebhookError::Url`], which never repeats the URL.
     pub fn parse(text: &str) -> Result<Self, WebhookError> {
-        parts(text)
+        parse_components(text)
             .map(|_| Self(text.to_owned()))
             .map_err(|detail| WebhookError::Url { detail })
     }
@@ -55,7 +55,7 @@ impl WebhookUrl {
     /// # Panics
     /// Never: it was parsed.
     pub fn is_https(&self) -> bool {
-        self.parts().is_https
+        self.components().is_https
     }
 
     /// Its host.
@@ -63,7 +63,7 @@ impl WebhookUrl {
     /// # Panics
     /// Never: it was parsed.
     pub fn host(&self) -> WebhookHost<'_> {
-        self.parts().host
+        self.components().host
     }
 
     /// Its port; 443 where none is given.
@@ -71,7 +71,7 @@ impl WebhookUrl {
     /// # Panics
     /// Never: it was parsed.
     pub fn port(&self) -> u16 {
-        self.parts().port.unwrap_or(443)
+        self.components().port.unwrap_or(443)
     }
 
     /// Host and port as in the URL, for the `Host` header.
@@ -85,7 +85,7 @@ impl WebhookUrl {
     /// # Panics
     /// Never: it was parsed.
     pub fn path_and_query(&self) -> &str {
-        match self.parts().path_and_query {
+        match self.components().path_and_query {
             "" => "/",
             given => given,
         }
@@ -96,14 +96,14 @@ impl WebhookUrl {
         self.0.contains(Self::SECRET)
     }
 
-    fn parts(&self) -> Parts<'_> {
-        parts(&self.0).expect("a webhook url was parsed when it was made")
+    fn components(&self) -> UrlComponents<'_> {
+        parse_components(&self.0).expect("a webhook url was parsed when it was made")
     }
 }
 
 text_conversions!(WebhookError: WebhookUrl);
 
-fn parts(text: &str) -> Result<Parts<'_>, &'static str> {
+fn parse_components(text: &str) -> Result<UrlComponents<'_>, &'static str> {
     if text.len() > WebhookUrl::MAX_BYTES {
         return Err("it has more than 2048 bytes");
     }
@@ -126,7 +126,7 @@ fn parts(text: &str) -> Result<Parts<'_>, &'static str> {
         (true | false, _) => {}
     }
     check_path_and_query(path_and_query)?;
-    Ok(Parts {
+    Ok(UrlComponents {
         is_https,
         host,
         port,
@@ -141,14 +141,14 @@ fn host_and_port(authority: &str) -> Result<(WebhookHost<'_>, Option<u16>), &'st
         (WebhookHost::Address(IpAddr::V6(address)), port)
     } else {
         let (host, port) = authority.split_at(authority.find(':').unwrap_or(authority.len()));
-        (named_host(host)?, port)
+        (parse_host(host)?, port)
     };
     Ok((host, parse_port(port)?))
 }
 
 /// A host that only looks like an address (`2130706433`, `0x7f.1`, `127.1`, `010.0.0.1`) is read differently by
 /// different programs, so it is refused.
-fn named_host(text: &str) -> Result<WebhookHost<'_>, &'static str> {
+fn parse_host(text: &str) -> Result<WebhookHost<'_>, &'static str> {
     if let Ok(address) = text.parse::<Ipv4Addr>() {
         return Ok(WebhookHost::Address(IpAddr::V4(address)));
     }
@@ -193,14 +193,14 @@ fn check_path_and_query(text: &str) -> Result<(), &'static str> {
     }
     let mut rest = without_secret.bytes();
     while let Some(byte) = rest.next() {
-        let is_fine = match byte {
+        let is_allowed = match byte {
             b'%' => {
                 rest.next().is_some_and(|digit| digit.is_ascii_hexdigit())
                     && rest.next().is_some_and(|digit| digit.is_ascii_hexdigit())
             }
             _ => byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@/?".contains(&byte),
         };
-        if !is_fine {
+        if !is_allowed {
             return Err("its path or query has a character that must be percent-encoded");
         }
     }

@@ -28,7 +28,7 @@ const ROOT: usize = 6;
 /// Path of each namespace, and the object that declares it; the last one is made over HTTP.
 pub const NAMESPACES: [(&str, &str); 4] = [("/pay", "pay"), ("/pay/eu", "eu"), ("/alone", "alone"), ("/web", "web")];
 /// Logins that turn out to be somebody's second one, and whose.
-pub const SECOND_LOGINS: [(&str, &str); 4] = [
+pub const ALIASES: [(&str, &str); 4] = [
     ("user:eve", "user:ada"),
     ("user:dan", "user:carol"),
     ("user:bob", "user:rob"),
@@ -39,18 +39,18 @@ pub const SUBJECTS: [&str; 6] = ["bob", "carol", "dan", "ada", "group:reviewers"
 
 /// What a stamp is made to be.
 #[derive(Clone, Copy, Debug)]
-pub enum Stamp {
+pub enum StampValidity {
     Genuine,
     /// Signed by someone else in the key's name.
     Forged,
     /// Signed by a key that nobody registered.
     Unknown,
     /// Made for another cluster.
-    Elsewhere,
+    OtherCluster,
 }
 
 #[derive(Clone, Debug)]
-pub enum Act {
+pub enum HistoryAction {
     Submit {
         who: usize,
         at: (usize, usize),
@@ -58,7 +58,7 @@ pub enum Act {
         value: Option<u8>,
         expecting: Option<u64>,
         on_behalf_of: Option<usize>,
-        stamp: Stamp,
+        stamp: StampValidity,
     },
     /// The submission of an earlier request again, with its old stamp, under a new uid.
     Replay {
@@ -68,7 +68,7 @@ pub enum Act {
         who: usize,
         which: usize,
         decision: Decision,
-        stamp: Stamp,
+        stamp: StampValidity,
         /// The digest comes from this other request.
         digest_of: Option<usize>,
         /// By a login of the reviewer's own, without a stamp.
@@ -97,8 +97,8 @@ pub enum Act {
         at: (usize, usize),
         to: u64,
     },
-    /// One more of [`SECOND_LOGINS`] becomes known.
-    Identify {
+    /// One more of [`ALIASES`] becomes known.
+    AddAlias {
         who: usize,
         which: usize,
     },
@@ -121,27 +121,27 @@ pub enum Act {
         at: (usize, usize),
         meta: EntryMeta,
     },
-    Drop {
+    RevokeRoles {
         who: usize,
         namespace: usize,
         subject: usize,
     },
-    Widen {
+    GrantPublisher {
         who: usize,
         namespace: usize,
         subject: usize,
     },
-    Ask {
+    SetWorkflow {
         who: usize,
         namespace: usize,
         workflow: Option<Workflow>,
         /// Another admin agrees to what loosens.
-        agreed: bool,
+        approved: bool,
     },
     Release {
         namespace: usize,
     },
-    Rotate,
+    RotateStampKey,
     Wait {
         seconds: i64,
     },
@@ -153,7 +153,7 @@ pub struct History {
     pub floor: Workflow,
     /// What the namespace below `/pay` asks for.
     pub below: Option<Workflow>,
-    pub acts: Vec<Act>,
+    pub actions: Vec<HistoryAction>,
 }
 
 fn any_workflow() -> impl Strategy<Value = Workflow> {
@@ -173,12 +173,12 @@ fn any_floor() -> impl Strategy<Value = Workflow> {
     (any_workflow(), channels).prop_map(|(workflow, channels)| Workflow { channels, ..workflow })
 }
 
-fn any_stamp() -> impl Strategy<Value = Stamp> {
+fn any_stamp() -> impl Strategy<Value = StampValidity> {
     prop_oneof![
-        20 => Just(Stamp::Genuine),
-        1 => Just(Stamp::Forged),
-        1 => Just(Stamp::Unknown),
-        1 => Just(Stamp::Elsewhere),
+        20 => Just(StampValidity::Genuine),
+        1 => Just(StampValidity::Forged),
+        1 => Just(StampValidity::Unknown),
+        1 => Just(StampValidity::OtherCluster),
     ]
 }
 
@@ -192,10 +192,10 @@ fn any_decision() -> impl Strategy<Value = Decision> {
 }
 
 fn any_meta() -> impl Strategy<Value = EntryMeta> {
-    let said = prop::option::of(0..3_u8);
+    let description = prop::option::of(0..3_u8);
     let pinned = prop::collection::btree_set(1..3_u64, 0..2);
-    (said, any::<bool>(), pinned).prop_map(|(said, is_final, pins)| EntryMeta {
-        description: said.map(|said| said.to_string()),
+    (description, any::<bool>(), pinned).prop_map(|(description, is_final, pins)| EntryMeta {
+        description: description.map(|description| description.to_string()),
         is_final,
         pins,
         ..EntryMeta::default()
@@ -203,11 +203,11 @@ fn any_meta() -> impl Strategy<Value = EntryMeta> {
 }
 
 /// Mostly someone who may.
-fn governor() -> impl Strategy<Value = usize> {
+fn likely_admin() -> impl Strategy<Value = usize> {
     prop_oneof![2 => Just(ANN), 2 => Just(ROOT), 1 => 0..PEOPLE.len()]
 }
 
-fn any_act() -> impl Strategy<Value = Act> {
+fn any_action() -> impl Strategy<Value = HistoryAction> {
     let who = || 0..PEOPLE.len();
     // Mostly the same key or the one below it, so that one thing leads to another; and mostly the last request.
     let at = || prop_oneof![4 => Just((0, 0)), 2 => Just((1, 0)), 3 => (0..NAMESPACES.len(), 0..KEYS.len())];
@@ -231,40 +231,40 @@ fn any_act() -> impl Strategy<Value = Act> {
     );
     let open = (who(), at(), wanted(), any::<bool>());
     let ask = (
-        governor(),
+        likely_admin(),
         0..=NAMESPACES.len(),
         prop::option::of(any_workflow()),
         any::<bool>(),
     );
-    let change = || (governor(), 0..NAMESPACES.len(), 0..SUBJECTS.len());
+    let change = || (likely_admin(), 0..NAMESPACES.len(), 0..SUBJECTS.len());
     prop_oneof![
         8 => submit.prop_map(|(who, at, value, expecting, on_behalf_of, stamp)| {
-            Act::Submit { who, at, value, expecting, on_behalf_of, stamp }
+            HistoryAction::Submit { who, at, value, expecting, on_behalf_of, stamp }
         }),
-        1 => (0..4_usize).prop_map(|which| Act::Replay { which }),
+        1 => (0..4_usize).prop_map(|which| HistoryAction::Replay { which }),
         40 => review.prop_map(|(who, which, decision, stamp, digest_of, http)| {
-            Act::Review { who, which, decision, stamp, digest_of, http }
+            HistoryAction::Review { who, which, decision, stamp, digest_of, http }
         }),
-        4 => (who(), at(), 0..4_u8).prop_map(|(who, at, value)| Act::Draft { who, at, value }),
-        2 => (who(), which()).prop_map(|(who, which)| Act::Discard { who, which }),
-        5 => open.prop_map(|(who, at, value, by_draft)| Act::Open { who, at, value, by_draft }),
-        3 => (who(), at(), 0..4_u64).prop_map(|(who, at, to)| Act::RollBack { who, at, to }),
-        1 => (governor(), 0..SECOND_LOGINS.len()).prop_map(|(who, which)| Act::Identify { who, which }),
-        1 => (0..4_usize).prop_map(|which| Act::ObjectDeleted { which }),
-        2 => (who(), at(), 0..4_u8).prop_map(|(who, at, value)| Act::Write { who, at, value }),
-        3 => (who(), at()).prop_map(|(who, at)| Act::Delete { who, at }),
-        3 => (governor(), at(), any_meta()).prop_map(|(who, at, meta)| Act::Describe { who, at, meta }),
-        5 => change().prop_map(|(who, namespace, subject)| Act::Drop { who, namespace, subject }),
-        1 => change().prop_map(|(who, namespace, subject)| Act::Widen { who, namespace, subject }),
-        4 => ask.prop_map(|(who, namespace, workflow, agreed)| Act::Ask { who, namespace, workflow, agreed }),
-        1 => (0..NAMESPACES.len()).prop_map(|namespace| Act::Release { namespace }),
-        1 => Just(Act::Rotate),
-        2 => (-20..40_i64).prop_map(|seconds| Act::Wait { seconds }),
+        4 => (who(), at(), 0..4_u8).prop_map(|(who, at, value)| HistoryAction::Draft { who, at, value }),
+        2 => (who(), which()).prop_map(|(who, which)| HistoryAction::Discard { who, which }),
+        5 => open.prop_map(|(who, at, value, by_draft)| HistoryAction::Open { who, at, value, by_draft }),
+        3 => (who(), at(), 0..4_u64).prop_map(|(who, at, to)| HistoryAction::RollBack { who, at, to }),
+        1 => (likely_admin(), 0..ALIASES.len()).prop_map(|(who, which)| HistoryAction::AddAlias { who, which }),
+        1 => (0..4_usize).prop_map(|which| HistoryAction::ObjectDeleted { which }),
+        2 => (who(), at(), 0..4_u8).prop_map(|(who, at, value)| HistoryAction::Write { who, at, value }),
+        3 => (who(), at()).prop_map(|(who, at)| HistoryAction::Delete { who, at }),
+        3 => (likely_admin(), at(), any_meta()).prop_map(|(who, at, meta)| HistoryAction::Describe { who, at, meta }),
+        5 => change().prop_map(|(who, namespace, subject)| HistoryAction::RevokeRoles { who, namespace, subject }),
+        1 => change().prop_map(|(who, namespace, subject)| HistoryAction::GrantPublisher { who, namespace, subject }),
+        4 => ask.prop_map(|(who, namespace, workflow, approved)| HistoryAction::SetWorkflow { who, namespace, workflow, approved }),
+        1 => (0..NAMESPACES.len()).prop_map(|namespace| HistoryAction::Release { namespace }),
+        1 => Just(HistoryAction::RotateStampKey),
+        2 => (-20..40_i64).prop_map(|seconds| HistoryAction::Wait { seconds }),
     ]
 }
 
 pub fn any_history() -> impl Strategy<Value = History> {
-    let acts = prop::collection::vec(any_act(), 30..130);
+    let actions = prop::collection::vec(any_action(), 30..130);
     let below = prop::option::weighted(0.3, any_workflow());
-    (any_floor(), below, acts).prop_map(|(floor, below, acts)| History { floor, below, acts })
+    (any_floor(), below, actions).prop_map(|(floor, below, actions)| History { floor, below, actions })
 }

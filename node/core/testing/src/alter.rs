@@ -4,7 +4,7 @@ use confman_core::digest::Digest;
 use serde_json::Value;
 
 /// An altered export and what was done to it.
-pub struct Altered {
+pub struct TamperedExport {
     pub what: String,
     pub lines: Vec<String>,
 }
@@ -18,7 +18,7 @@ fn is_event(line: &str) -> bool {
 }
 
 /// `event` with the hash that its content has.
-pub fn with_its_hash(mut event: Value) -> Value {
+pub fn rehash(mut event: Value) -> Value {
     let members = event.as_object_mut().expect("an event is an object");
     members.remove("hash");
     let hash = Digest::of_canonical(&event).to_string();
@@ -34,7 +34,7 @@ pub fn rechained(lines: &[String]) -> Vec<String> {
         let mut line = parse(line);
         if line.get("action").is_some() {
             line["previousHash"] = previous.clone().into();
-            line = with_its_hash(line);
+            line = rehash(line);
             line["hash"].as_str().expect("a hash").clone_into(&mut previous);
             count += 1;
         } else if line.get("end").is_some() {
@@ -95,21 +95,18 @@ fn variants(value: &Value, at: &str) -> Vec<(String, Value)> {
 }
 
 /// Events with one field altered, and the same with a hash that holds again.
-pub fn edits(lines: &[String]) -> Vec<Altered> {
+pub fn edits(lines: &[String]) -> Vec<TamperedExport> {
     let mut found = Vec::new();
     for (at, line) in lines.iter().enumerate().skip(1) {
         let replaced = |what: String, line: &Value| {
             let mut lines = lines.to_vec();
             lines[at] = line.to_string();
             let what = format!("line {}: {what}", at + 1);
-            Altered { what, lines }
+            TamperedExport { what, lines }
         };
         for (what, edited) in variants(&parse(line), "") {
             if is_event(line) && !what.starts_with(".hash") {
-                found.push(replaced(
-                    format!("{what}, hash made anew"),
-                    &with_its_hash(edited.clone()),
-                ));
+                found.push(replaced(format!("{what}, hash made anew"), &rehash(edited.clone())));
             }
             found.push(replaced(what, &edited));
         }
@@ -118,14 +115,14 @@ pub fn edits(lines: &[String]) -> Vec<Altered> {
 }
 
 /// Lines dropped, doubled, swapped and put elsewhere.
-pub fn moves(lines: &[String]) -> Vec<Altered> {
+pub fn moves(lines: &[String]) -> Vec<TamperedExport> {
     let mut found = Vec::new();
     for at in 1..lines.len() {
         let number = at + 1;
         let mut altered = |what: String, change: &dyn Fn(&mut Vec<String>)| {
             let mut lines = lines.to_vec();
             change(&mut lines);
-            found.push(Altered { what, lines });
+            found.push(TamperedExport { what, lines });
         };
         if at + 1 < lines.len() {
             altered(format!("line {number} dropped"), &|lines| {

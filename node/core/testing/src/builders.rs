@@ -117,7 +117,7 @@ pub fn governance(roles: &[(Role, &[&str])]) -> Governance {
 }
 
 pub fn settings(governance: Governance) -> NamespaceSettings {
-    NamespaceSettings::governed(governance)
+    NamespaceSettings::from_governance(governance)
 }
 
 /// A namespace as it is stored, without an object that claims it.
@@ -188,7 +188,7 @@ pub fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: Option<S
 }
 
 /// The command that carries `review`, by its decision.
-pub fn reviewing(id: &str, review: Signed<ReviewStatement>) -> Command {
+pub fn stamped_review_command(id: &str, review: Signed<ReviewStatement>) -> Command {
     let request_id = request_id(id);
     let stamped = |review| ReviewRequest {
         request_id: request_id.clone(),
@@ -208,7 +208,7 @@ pub fn reviewing(id: &str, review: Signed<ReviewStatement>) -> Command {
 }
 
 /// The same by an authenticated caller, with the digest and comment of `statement`.
-pub fn reviewing_over_http(id: &str, actor: Actor, statement: &ReviewStatement) -> Command {
+pub fn http_review_command(id: &str, actor: Actor, statement: &ReviewStatement) -> Command {
     let request_id = request_id(id);
     let review = AuthenticatedReview {
         actor,
@@ -244,7 +244,7 @@ pub fn caller(text: &str) -> Actor {
     }
 }
 
-pub fn writing(name: &str, namespace: &str, at: &str, text: &str) -> Command {
+pub fn put_entry_command(name: &str, namespace: &str, at: &str, text: &str) -> Command {
     Command::PutEntry(PutEntry {
         actor: caller(name),
         namespace: path(namespace),
@@ -256,7 +256,7 @@ pub fn writing(name: &str, namespace: &str, at: &str, text: &str) -> Command {
 }
 
 /// `name` creates the namespace `at` over HTTP, or replaces its settings.
-pub fn making(name: &str, at: &str, settings: NamespaceSettings) -> Command {
+pub fn put_namespace_command(name: &str, at: &str, settings: NamespaceSettings) -> Command {
     Command::PutNamespace(PutNamespace {
         actor: caller(name),
         path: path(at),
@@ -266,7 +266,11 @@ pub fn making(name: &str, at: &str, settings: NamespaceSettings) -> Command {
 }
 
 /// The object `object` declares the namespace `/<object>`, whatever `stamp` says.
-pub fn declaring(object: &str, stamp: Signed<GovernanceStatement>, settings: NamespaceSettings) -> DeclareNamespace {
+pub fn declare_namespace(
+    object: &str,
+    stamp: Signed<GovernanceStatement>,
+    settings: NamespaceSettings,
+) -> DeclareNamespace {
     DeclareNamespace {
         claim: claim(object),
         path: path(&format!("/{object}")),
@@ -276,7 +280,7 @@ pub fn declaring(object: &str, stamp: Signed<GovernanceStatement>, settings: Nam
 }
 
 /// Registers `key` in the cluster `c1`, signed by the key `signer`.
-pub fn registering(key: StampKey, signer: &str) -> Command {
+pub fn register_key_command(key: StampKey, signer: &str) -> Command {
     let cluster_id = cluster_id("c1");
     let key = sign(StampKeyStatement { cluster_id, key }, signer);
     Command::RegisterStampKey(RegisterStampKey { key })
@@ -321,7 +325,7 @@ pub fn reason(rejection: &Rejection) -> String {
 }
 
 /// `ok`, `pending` where others must agree, or the name of the refusal.
-pub fn verdict(result: &Result<Outcome, Rejection>) -> String {
+pub fn result_label(result: &Result<Outcome, Rejection>) -> String {
     match result {
         Ok(Outcome::GovernancePending { .. }) => "pending".to_owned(),
         Ok(_) => "ok".to_owned(),

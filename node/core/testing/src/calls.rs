@@ -6,16 +6,16 @@ use confman_core::proposal::{
 use confman_core::publish_request::{KeyChange, Operation, RequestSpec};
 use confman_core::state::StateView as _;
 
-use crate::acts::{Act, KEYS, NAMESPACES, PEOPLE, SECOND_LOGINS};
-use crate::builders::{caller, key, path, spec, subject, value, writing};
+use crate::acts::{ALIASES, HistoryAction, KEYS, NAMESPACES, PEOPLE};
+use crate::builders::{caller, key, path, put_entry_command, spec, subject, value};
 use crate::world::World;
 
 /// The command of `act`, in the world as it is; none of what is not tried over HTTP for a key.
-pub fn call(world: &World, act: &Act) -> Option<Command> {
-    let place = |at: &(usize, usize)| (path(NAMESPACES[at.0].0), key(KEYS[at.1]));
-    let command = match act {
-        Act::Draft { who, at, value: wanted } => {
-            let (namespace, key) = place(at);
+pub fn http_command(world: &World, action: &HistoryAction) -> Option<Command> {
+    let key_path = |at: &(usize, usize)| (path(NAMESPACES[at.0].0), key(KEYS[at.1]));
+    let command = match action {
+        HistoryAction::Draft { who, at, value: wanted } => {
+            let (namespace, key) = key_path(at);
             Command::PutDraft(PutDraft {
                 actor: caller(PEOPLE[*who]),
                 namespace,
@@ -25,22 +25,22 @@ pub fn call(world: &World, act: &Act) -> Option<Command> {
                 verdict: None,
             })
         }
-        Act::Open {
+        HistoryAction::Open {
             who,
             at,
             value,
             by_draft,
         } => {
-            let at = &value.map_or_else(|| seen(world, *at), |_| *at);
-            let (namespace, key) = place(at);
-            let mut wanted = asking(namespace.as_str(), key.as_str(), *value);
+            let at = &value.map_or_else(|| prefer_live_key(world, *at), |_| *at);
+            let (namespace, key) = key_path(at);
+            let mut wanted = put_or_delete_spec(namespace.as_str(), key.as_str(), *value);
             if *by_draft && wanted.value.is_some() {
                 let draft = world.state.draft(&namespace, &key).expect("memory is always readable");
                 let value = draft.map(|draft| draft.value).or_else(|| wanted.value.take());
                 wanted.draft = value.map(|value| value.digest());
                 wanted.value = None;
             }
-            wanted.more.extend(other_key(*who, at.1, *value));
+            wanted.more.extend(second_change(*who, at.1, *value));
             Command::OpenRequest(OpenRequest {
                 actor: caller(PEOPLE[*who]),
                 namespace,
@@ -49,8 +49,8 @@ pub fn call(world: &World, act: &Act) -> Option<Command> {
                 verdict: None,
             })
         }
-        Act::RollBack { who, at, to } => {
-            let (namespace, key) = place(at);
+        HistoryAction::RollBack { who, at, to } => {
+            let (namespace, key) = key_path(at);
             Command::RollBackEntry(RollBackEntry {
                 actor: caller(PEOPLE[*who]),
                 namespace,
@@ -60,21 +60,21 @@ pub fn call(world: &World, act: &Act) -> Option<Command> {
                 verdict: None,
             })
         }
-        Act::Identify { who, which } => {
+        HistoryAction::AddAlias { who, which } => {
             let mut identity = world.cluster().identity.clone();
-            let (login, person) = SECOND_LOGINS[*which];
+            let (login, person) = ALIASES[*which];
             identity.aliases.insert(subject(login), subject(person));
             Command::SetIdentity(SetIdentity {
                 actor: caller(PEOPLE[*who]),
                 identity,
             })
         }
-        Act::Write { who, at, value } => {
+        HistoryAction::Write { who, at, value } => {
             let key = KEYS[usize::from(value % 2)];
-            writing(PEOPLE[*who], NAMESPACES[at.0].0, key, &value.to_string())
+            put_entry_command(PEOPLE[*who], NAMESPACES[at.0].0, key, &value.to_string())
         }
-        Act::Delete { who, at } => {
-            let (namespace, key) = place(&seen(world, *at));
+        HistoryAction::Delete { who, at } => {
+            let (namespace, key) = key_path(&prefer_live_key(world, *at));
             Command::DeleteEntry(DeleteEntry {
                 actor: caller(PEOPLE[*who]),
                 namespace,
@@ -83,8 +83,8 @@ pub fn call(world: &World, act: &Act) -> Option<Command> {
                 verdict: None,
             })
         }
-        Act::Describe { who, at, meta } => {
-            let (namespace, key) = place(&seen(world, *at));
+        HistoryAction::Describe { who, at, meta } => {
+            let (namespace, key) = key_path(&prefer_live_key(world, *at));
             Command::DescribeEntry(DescribeEntry {
                 actor: caller(PEOPLE[*who]),
                 namespace,
@@ -94,23 +94,23 @@ pub fn call(world: &World, act: &Act) -> Option<Command> {
                 verdict: None,
             })
         }
-        Act::Submit { .. }
-        | Act::Replay { .. }
-        | Act::Review { .. }
-        | Act::Discard { .. }
-        | Act::ObjectDeleted { .. }
-        | Act::Drop { .. }
-        | Act::Widen { .. }
-        | Act::Ask { .. }
-        | Act::Release { .. }
-        | Act::Rotate
-        | Act::Wait { .. } => return None,
+        HistoryAction::Submit { .. }
+        | HistoryAction::Replay { .. }
+        | HistoryAction::Review { .. }
+        | HistoryAction::Discard { .. }
+        | HistoryAction::ObjectDeleted { .. }
+        | HistoryAction::RevokeRoles { .. }
+        | HistoryAction::GrantPublisher { .. }
+        | HistoryAction::SetWorkflow { .. }
+        | HistoryAction::Release { .. }
+        | HistoryAction::RotateStampKey
+        | HistoryAction::Wait { .. } => return None,
     };
     Some(command)
 }
 
 /// A spec that asks for `value` at a key, or for its deletion.
-pub fn asking(namespace_ref: &str, key: &str, value: Option<u8>) -> RequestSpec {
+pub fn put_or_delete_spec(namespace_ref: &str, key: &str, value: Option<u8>) -> RequestSpec {
     match value {
         Some(value) => spec(namespace_ref, key, &value.to_string()),
         None => RequestSpec {
@@ -122,18 +122,18 @@ pub fn asking(namespace_ref: &str, key: &str, value: Option<u8>) -> RequestSpec 
 }
 
 /// What makes some requests change sets: a new value for the other key, or its deletion.
-pub fn other_key(who: usize, key: usize, value: Option<u8>) -> Option<KeyChange> {
+pub fn second_change(who: usize, key: usize, value: Option<u8>) -> Option<KeyChange> {
     let other = match (value?, who % 3) {
         (3, 0) => None,
         (3, _) => Some(u8::from(who.is_multiple_of(2))),
         _ => return None,
     };
-    asking("", KEYS[1 - key], other).changes().next()
+    put_or_delete_spec("", KEYS[1 - key], other).changes().next()
 }
 
 /// The key at this place, or else one that is live: people delete and describe what they see.
-pub fn seen(world: &World, at: (usize, usize)) -> (usize, usize) {
-    let is_live = |at: &(usize, usize)| world.live(NAMESPACES[at.0].0, KEYS[at.1]).is_some();
+pub fn prefer_live_key(world: &World, at: (usize, usize)) -> (usize, usize) {
+    let is_live = |at: &(usize, usize)| world.live_version(NAMESPACES[at.0].0, KEYS[at.1]).is_some();
     let everywhere = (0..NAMESPACES.len()).flat_map(|namespace| (0..KEYS.len()).map(move |key| (namespace, key)));
     std::iter::once(at).chain(everywhere).find(is_live).unwrap_or(at)
 }

@@ -12,16 +12,16 @@ use confman_core::publish_request::{Decision, RequestState};
 use confman_core::stamp::{Signed, Statement};
 use confman_core::state::StateView as _;
 
-use crate::acts::{Act, History, KEYS, NAMESPACES, PEOPLE, SUBJECTS, Stamp};
+use crate::acts::{History, HistoryAction, KEYS, NAMESPACES, PEOPLE, SUBJECTS, StampValidity};
 use crate::builders::{
-    KEY, caller, claim, cluster_id, governance, making, nonce, path, registering, request_id, reviewing,
-    reviewing_over_http, seconds, settings, sign, signing_key, stamp_key, subject,
+    KEY, caller, claim, cluster_id, governance, http_review_command, nonce, path, put_namespace_command,
+    register_key_command, request_id, seconds, settings, sign, signing_key, stamp_key, stamped_review_command, subject,
 };
-use crate::calls::{asking, call, other_key, seen};
-use crate::world::{World, changes_something};
+use crate::calls::{http_command, prefer_live_key, put_or_delete_spec, second_change};
+use crate::world::{World, changes_governed_state};
 
 /// A history being played.
-struct Play {
+struct HistoryRunner {
     world: World,
     seconds: i64,
     /// Id of the key that genuine stamps are signed with.
@@ -29,29 +29,29 @@ struct Play {
     /// Accepted submissions so far.
     submitted: Vec<SubmitRequest>,
     /// Ids of all requests for keys so far.
-    asked: Vec<String>,
+    request_ids: Vec<String>,
 }
 
 /// The world after `history`; its log holds all that was tried.
 pub fn play(history: &History) -> World {
-    let mut play = Play {
+    let mut runner = HistoryRunner {
         world: World::with_floor(history.floor),
         seconds: 0,
         key: KEY.to_owned(),
         submitted: Vec::new(),
-        asked: Vec::new(),
+        request_ids: Vec::new(),
     };
-    play.begin(history.below);
-    for act in &history.acts {
-        play.seconds += 1;
-        play.world.now = seconds(play.seconds);
-        play.act(act);
+    runner.create_namespaces(history.below);
+    for action in &history.actions {
+        runner.seconds += 1;
+        runner.world.now = seconds(runner.seconds);
+        runner.perform(action);
     }
-    play.world
+    runner.world
 }
 
-impl Play {
-    fn begin(&mut self, below: Option<Workflow>) {
+impl HistoryRunner {
+    fn create_namespaces(&mut self, below: Option<Workflow>) {
         let roles: &[(Role, &[&str])] = &[
             (
                 Role::Editor,
@@ -78,14 +78,14 @@ impl Play {
             // What is below the floor is refused, and then the namespace is not there.
             let _: Result<_, _> = self.world.declare("root", at, object, governance);
         }
-        let web = making("root", "/web", settings(governance(roles)));
+        let web = put_namespace_command("root", "/web", settings(governance(roles)));
         self.world.apply(web).expect("a namespace over HTTP");
     }
 
     /// Id of the request that is `which` before the last one.
     fn id(&self, which: usize) -> String {
-        let at = self.asked.len().checked_sub(which + 1);
-        at.map_or_else(|| "r0".to_owned(), |at| self.asked[at].clone())
+        let at = self.request_ids.len().checked_sub(which + 1);
+        at.map_or_else(|| "r0".to_owned(), |at| self.request_ids[at].clone())
     }
 
     /// The same among those that wait for a publisher, if there are any: people publish what they see waiting.
@@ -94,7 +94,7 @@ impl Play {
             let request = self.world.request(id);
             request.is_some_and(|request| request.state == RequestState::Approved)
         };
-        let waiting: Vec<&String> = self.asked.iter().rev().filter(waits).collect();
+        let waiting: Vec<&String> = self.request_ids.iter().rev().filter(waits).collect();
         let at = waiting.len().checked_sub(1).map(|last| which.min(last));
         at.map_or_else(|| self.id(which), |at| waiting[at].clone())
     }
@@ -104,63 +104,63 @@ impl Play {
         format!("r{}", self.world.log.len())
     }
 
-    fn stamp<S: Statement>(&self, statement: S, stamp: Stamp) -> Signed<S> {
+    fn stamp<S: Statement>(&self, statement: S, stamp: StampValidity) -> Signed<S> {
         match stamp {
-            Stamp::Genuine | Stamp::Elsewhere => sign(statement, &self.key),
-            Stamp::Forged => Signed::sign(statement, &self.key, &signing_key("mallory")),
-            Stamp::Unknown => sign(statement, "nobodys"),
+            StampValidity::Genuine | StampValidity::OtherCluster => sign(statement, &self.key),
+            StampValidity::Forged => Signed::sign(statement, &self.key, &signing_key("mallory")),
+            StampValidity::Unknown => sign(statement, "nobodys"),
         }
     }
 
-    fn act(&mut self, act: &Act) {
-        let command = match act {
-            Act::Draft { .. }
-            | Act::Open { .. }
-            | Act::RollBack { .. }
-            | Act::Identify { .. }
-            | Act::Write { .. }
-            | Act::Delete { .. }
-            | Act::Describe { .. } => call(&self.world, act),
-            Act::Submit { .. } => self.submit(act),
-            Act::Replay { which } => self.replay(*which),
-            Act::Review { .. } => Some(self.review(act)),
-            Act::Discard { who, which } => {
+    fn perform(&mut self, action: &HistoryAction) {
+        let command = match action {
+            HistoryAction::Draft { .. }
+            | HistoryAction::Open { .. }
+            | HistoryAction::RollBack { .. }
+            | HistoryAction::AddAlias { .. }
+            | HistoryAction::Write { .. }
+            | HistoryAction::Delete { .. }
+            | HistoryAction::Describe { .. } => http_command(&self.world, action),
+            HistoryAction::Submit { .. } => self.submit(action),
+            HistoryAction::Replay { which } => self.replay(*which),
+            HistoryAction::Review { .. } => Some(self.review(action)),
+            HistoryAction::Discard { who, which } => {
                 self.discard(*who, *which);
                 None
             }
-            Act::ObjectDeleted { which } => {
+            HistoryAction::ObjectDeleted { which } => {
                 let _: Result<_, _> = self.world.object_deleted(&self.id(*which));
                 None
             }
-            Act::Drop {
+            HistoryAction::RevokeRoles {
                 who,
                 namespace,
                 subject: gone,
-            } => self.change(*who, *namespace, |governance| {
+            } => self.redeclare(*who, *namespace, |governance| {
                 for subjects in governance.roles.values_mut() {
                     subjects.remove(&subject(SUBJECTS[*gone]));
                 }
             }),
-            Act::Widen {
+            HistoryAction::GrantPublisher {
                 who,
                 namespace,
                 subject: new,
-            } => self.change(*who, *namespace, |governance| {
+            } => self.redeclare(*who, *namespace, |governance| {
                 let publishers = governance.roles.entry(Role::Publisher).or_default();
                 publishers.insert(subject(SUBJECTS[*new]));
             }),
-            Act::Ask {
+            HistoryAction::SetWorkflow {
                 who,
                 namespace,
                 workflow,
-                agreed: _,
-            } => self.change(*who, *namespace, |governance| governance.workflow = *workflow),
-            Act::Release { namespace } => Some(Command::ReleaseNamespace(ReleaseNamespace {
+                approved: _,
+            } => self.redeclare(*who, *namespace, |governance| governance.workflow = *workflow),
+            HistoryAction::Release { namespace } => Some(Command::ReleaseNamespace(ReleaseNamespace {
                 path: path(NAMESPACES[*namespace].0),
                 claim: claim(NAMESPACES[*namespace].1),
             })),
-            Act::Rotate => Some(self.rotate()),
-            Act::Wait { seconds } => {
+            HistoryAction::RotateStampKey => Some(self.rotate()),
+            HistoryAction::Wait { seconds } => {
                 // A new leader's clock may be behind.
                 self.seconds = (self.seconds + seconds).max(0);
                 self.world.term += 1;
@@ -168,32 +168,34 @@ impl Play {
             }
         };
         if let Some(command) = command {
-            self.propose(act, command);
+            self.propose(action, command);
         }
     }
 
-    fn propose(&mut self, act: &Act, command: Command) {
+    fn propose(&mut self, action: &HistoryAction, command: Command) {
         // A call over HTTP has a name, so that it happens once.
-        let is_call = command.clone().caller_mut().is_some();
+        let is_http = command.clone().caller_mut().is_some();
         let name = Digest::of(self.new_id().as_bytes());
-        let idempotency = is_call.then_some(Idempotency {
+        let idempotency = is_http.then_some(Idempotency {
             key: name,
             fingerprint: name,
         });
-        let applied = self.world.propose_named(command.clone(), idempotency);
-        let finds_agreement = matches!(
-            act,
-            Act::Identify { .. } | Act::Describe { .. } | Act::Ask { agreed: true, .. }
+        let applied = self.world.propose_idempotent(command.clone(), idempotency);
+        let gets_approval = matches!(
+            action,
+            HistoryAction::AddAlias { .. }
+                | HistoryAction::Describe { .. }
+                | HistoryAction::SetWorkflow { approved: true, .. }
         );
-        if let (true, Ok(Outcome::GovernancePending { request_id, .. })) = (finds_agreement, &applied.result) {
-            self.agree(request_id.as_str());
+        if let (true, Ok(Outcome::GovernancePending { request_id, .. })) = (gets_approval, &applied.result) {
+            self.approve_as_second_admin(request_id.as_str());
         }
-        let (Ok(Outcome::Request(request)), true) = (&applied.result, changes_something(&applied)) else {
+        let (Ok(Outcome::Request(request)), true) = (&applied.result, changes_governed_state(&applied)) else {
             return;
         };
         let id = request.id.to_string();
-        if !self.asked.contains(&id) {
-            self.asked.push(id);
+        if !self.request_ids.contains(&id) {
+            self.request_ids.push(id);
         }
         if let Command::SubmitRequest(submission) = command {
             self.submitted.push(submission);
@@ -201,27 +203,27 @@ impl Play {
     }
 
     /// The other admin of `/` agrees to what was asked for.
-    fn agree(&mut self, id: &str) {
+    fn approve_as_second_admin(&mut self, id: &str) {
         let statement = self.world.review_statement("ruth", id, Decision::Approve);
-        self.world.propose(reviewing_over_http(id, caller("ruth"), &statement));
+        self.world.propose(http_review_command(id, caller("ruth"), &statement));
     }
 
-    fn submit(&self, act: &Act) -> Option<Command> {
-        let Act::Submit {
+    fn submit(&self, action: &HistoryAction) -> Option<Command> {
+        let HistoryAction::Submit {
             who,
             at,
             value,
             expecting,
             on_behalf_of,
             stamp,
-        } = act
+        } = action
         else {
             return None;
         };
-        let at = value.map_or_else(|| seen(&self.world, *at), |_| *at);
-        let mut wanted = asking(NAMESPACES[at.0].1, KEYS[at.1], *value);
+        let at = value.map_or_else(|| prefer_live_key(&self.world, *at), |_| *at);
+        let mut wanted = put_or_delete_spec(NAMESPACES[at.0].1, KEYS[at.1], *value);
         wanted.expected_version = *expecting;
-        wanted.more.extend(other_key(*who, at.1, *value));
+        wanted.more.extend(second_change(*who, at.1, *value));
         let name_of = |who: &usize| PEOPLE[*who].split('+').next().map(str::to_owned);
         wanted.on_behalf_of = on_behalf_of.iter().filter_map(name_of).collect();
         let id = self.new_id();
@@ -229,7 +231,7 @@ impl Play {
         // Few names, so that the same object comes again.
         statement.name = value.map_or_else(|| "object-gone".to_owned(), |value| format!("object-{value}"));
         statement.nonce = nonce(&id);
-        if matches!(stamp, Stamp::Elsewhere) {
+        if matches!(stamp, StampValidity::OtherCluster) {
             statement.cluster_id = cluster_id("c2");
         }
         let command = SubmitRequest {
@@ -243,7 +245,7 @@ impl Play {
 
     fn discard(&mut self, who: usize, which: usize) {
         let id = self.id(which);
-        let Some((namespace, key)) = self.place_of(&id) else {
+        let Some((namespace, key)) = self.key_of_request(&id) else {
             return;
         };
         let draft = self.world.state.draft(&namespace, &key);
@@ -256,11 +258,11 @@ impl Play {
         if let (Some(draft), Ok(_)) = (draft.expect("memory is always readable"), discarded) {
             let statement = self.world.review_statement("nobody", &id, Decision::Approve);
             self.world
-                .propose(reviewing_over_http(&id, Actor::new(draft.author), &statement));
+                .propose(http_review_command(&id, Actor::new(draft.author), &statement));
         }
     }
 
-    fn place_of(&self, id: &str) -> Option<(NamespacePath, ConfigKey)> {
+    fn key_of_request(&self, id: &str) -> Option<(NamespacePath, ConfigKey)> {
         let request = self.world.request(id)?;
         Some((request.namespace.clone(), request.key()?.clone()))
     }
@@ -273,15 +275,15 @@ impl Play {
         }))
     }
 
-    fn review(&self, act: &Act) -> Command {
-        let Act::Review {
+    fn review(&self, action: &HistoryAction) -> Command {
+        let HistoryAction::Review {
             who,
             which,
             decision,
             stamp,
             digest_of,
             http,
-        } = act
+        } = action
         else {
             unreachable!("only reviews review");
         };
@@ -295,16 +297,16 @@ impl Play {
             statement.digest = other.map_or(Digest::ZERO, |other| other.digest);
         }
         if *http {
-            return reviewing_over_http(&id, caller(PEOPLE[*who]), &statement);
+            return http_review_command(&id, caller(PEOPLE[*who]), &statement);
         }
-        if matches!(stamp, Stamp::Elsewhere) {
+        if matches!(stamp, StampValidity::OtherCluster) {
             statement.cluster_id = cluster_id("c2");
         }
-        reviewing(&id, self.stamp(statement, *stamp))
+        stamped_review_command(&id, self.stamp(statement, *stamp))
     }
 
     /// A declaration by `who` of the governance in force, with one change. Beyond the last namespace is `/`.
-    fn change(&self, who: usize, namespace: usize, change: impl FnOnce(&mut Governance)) -> Option<Command> {
+    fn redeclare(&self, who: usize, namespace: usize, change: impl FnOnce(&mut Governance)) -> Option<Command> {
         let (at, object) = NAMESPACES.get(namespace).copied().unwrap_or(("/", "root"));
         let mut governance = self.world.namespace(at)?.settings.governance.clone();
         change(&mut governance);
@@ -319,7 +321,7 @@ impl Play {
 
     fn rotate(&mut self) -> Command {
         let next = format!("k{}", self.world.log.len());
-        let command = registering(stamp_key(&next, seconds(self.seconds + 3600)), &self.key);
+        let command = register_key_command(stamp_key(&next, seconds(self.seconds + 3600)), &self.key);
         self.key = next;
         command
     }

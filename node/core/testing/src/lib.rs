@@ -1,10 +1,6 @@
 //! Test support for `confman-core`: builders, an in-memory cluster, and random histories to run on it.
 
-#![expect(
-    missing_docs,
-    clippy::missing_panics_doc,
-    reason = "test support: a panic is how a test fails"
-)]
+#![expect(clippy::missing_panics_doc, reason = "test support: a panic is how a test fails")]
 
 pub mod acts;
 pub mod alter;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use confman_core::access::Role;
-use confman_core::apply::{Applied, apply};
+use confman_core::apply::{Transition, apply};
 use confman_core::audit::{AuditAction, AuditHead};
 use confman_core::cluster::ClusterRecord;
 use confman_core::digest::Digest;
@@ -21,16 +21,16 @@ use confman_core::stamp::{GovernanceStatement, RequesterStatement, ReviewStateme
 use confman_core::state::{Change, StateView as _};
 
 use crate::builders::{
-    KEY, KEY_DAYS, KUBERNETES_NAMESPACE, claim, cluster_id, governance, initialise, key, nonce, path, request_id,
-    reviewing, seconds, settings, sign, spec, stamp_key, user, workflow, writing,
+    KEY, KEY_DAYS, KUBERNETES_NAMESPACE, claim, cluster_id, governance, initialise, key, nonce, path,
+    put_entry_command, request_id, seconds, settings, sign, spec, stamp_key, stamped_review_command, user, workflow,
 };
 
 /// Everything that was proposed, and what came of it.
 #[derive(Clone)]
-pub struct Entry {
+pub struct LoggedProposal {
     pub at: LogPosition,
     pub proposal: Proposal,
-    pub applied: Applied,
+    pub applied: Transition,
 }
 
 /// A cluster: its state, its clock, its log.
@@ -39,7 +39,7 @@ pub struct World {
     pub state: MemoryState,
     pub now: Timestamp,
     pub term: u64,
-    pub log: Vec<Entry>,
+    pub log: Vec<LoggedProposal>,
 }
 
 impl World {
@@ -88,7 +88,7 @@ impl World {
         world
     }
 
-    pub fn position(&self) -> LogPosition {
+    pub fn next_position(&self) -> LogPosition {
         LogPosition {
             term: self.term,
             index: self.log.len() as u64 + 1,
@@ -96,20 +96,20 @@ impl World {
     }
 
     /// Proposes `command` now, as a call of its own.
-    pub fn propose(&mut self, command: Command) -> Applied {
-        self.propose_named(command, None)
+    pub fn propose(&mut self, command: Command) -> Transition {
+        self.propose_idempotent(command, None)
     }
 
     /// Proposes `command` now, under the name of a call. A refusal must change nothing, and every change of a governed
     /// thing must leave an event.
-    pub fn propose_named(&mut self, command: Command, idempotency: Option<Idempotency>) -> Applied {
+    pub fn propose_idempotent(&mut self, command: Command, idempotency: Option<Idempotency>) -> Transition {
         let proposal = Proposal {
             proposed_at: self.now,
             trace_id: None,
             idempotency,
             command,
         };
-        let at = self.position();
+        let at = self.next_position();
         let applied = apply(&self.state, at, &proposal).expect("memory is always readable");
         if applied.result.is_err() {
             assert_eq!(applied.changes, [], "a refusal changes nothing");
@@ -118,9 +118,9 @@ impl World {
             .changes
             .iter()
             .any(|change| matches!(change, Change::AppendAudit(_)));
-        assert_eq!(events, changes_something(&applied), "{:?}", applied.changes);
+        assert_eq!(events, changes_governed_state(&applied), "{:?}", applied.changes);
         self.state.commit(applied.changes.clone());
-        self.log.push(Entry {
+        self.log.push(LoggedProposal {
             at,
             proposal,
             applied: applied.clone(),
@@ -144,7 +144,7 @@ impl World {
         changes.into_iter().flatten().filter_map(event).collect()
     }
 
-    pub fn head(&self) -> AuditHead {
+    pub fn audit_head(&self) -> AuditHead {
         self.state.audit_head().expect("memory is always readable")
     }
 
@@ -161,7 +161,7 @@ impl World {
         self.state.request(&request_id(id)).expect("memory is always readable")
     }
 
-    pub fn live(&self, namespace: &str, name: &str) -> Option<Version> {
+    pub fn live_version(&self, namespace: &str, name: &str) -> Option<Version> {
         let (namespace, name) = (path(namespace), key(name));
         let entry = self
             .state
@@ -172,7 +172,7 @@ impl World {
     }
 
     /// The path that the object `name` has declared.
-    pub fn claimed(&self, name: &str) -> Option<NamespacePath> {
+    pub fn claimed_path(&self, name: &str) -> Option<NamespacePath> {
         let claimed = self.state.claimed_path(KUBERNETES_NAMESPACE, name);
         claimed.expect("memory is always readable")
     }
@@ -198,11 +198,17 @@ impl World {
     }
 
     pub fn declaration(&self, name: &str, at: &str, object: &str, governance: Governance) -> DeclareNamespace {
-        self.declaration_of(name, at, object, settings(governance))
+        self.declaration_with_settings(name, at, object, settings(governance))
     }
 
     /// The same with more settings than governance.
-    pub fn declaration_of(&self, name: &str, at: &str, object: &str, settings: NamespaceSettings) -> DeclareNamespace {
+    pub fn declaration_with_settings(
+        &self,
+        name: &str,
+        at: &str,
+        object: &str,
+        settings: NamespaceSettings,
+    ) -> DeclareNamespace {
         let statement = GovernanceStatement {
             governance_digest: governance_digest(&settings),
             ..self.governance_statement(name, at, object, &settings.governance)
@@ -278,7 +284,7 @@ impl World {
     /// What a review of `id` says that copies everything from the object.
     pub fn review_statement(&self, name: &str, id: &str, decision: Decision) -> ReviewStatement {
         let request = self.request(id);
-        let named = request.as_ref().and_then(PublishRequest::named_by_stamps);
+        let named = request.as_ref().and_then(PublishRequest::review_stamp_binding);
         let (uid, requester) = named.unwrap_or((id, String::new()));
         ReviewStatement {
             cluster_id: cluster_id("c1"),
@@ -294,7 +300,7 @@ impl World {
 
     pub fn review(&mut self, name: &str, id: &str, decision: Decision) -> Result<Outcome, Rejection> {
         let statement = self.review_statement(name, id, decision);
-        self.apply(reviewing(id, sign(statement, KEY)))
+        self.apply(stamped_review_command(id, sign(statement, KEY)))
     }
 
     pub fn approve(&mut self, name: &str, id: &str) -> Result<Outcome, Rejection> {
@@ -318,18 +324,18 @@ impl World {
 
     /// `name` writes `text` at `rate` of `/payments` without asking anyone.
     pub fn put(&mut self, name: &str, text: &str) -> Result<Outcome, Rejection> {
-        self.apply(writing(name, "/payments", "rate", text))
+        self.apply(put_entry_command(name, "/payments", "rate", text))
     }
 }
 
 /// The namespaces that exist at `at` and above it, nearest first.
 pub fn lineage(state: &MemoryState, at: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-    let stored = |place| state.namespace(&place).expect("memory is always readable");
+    let stored = |ancestor| state.namespace(&ancestor).expect("memory is always readable");
     at.self_and_ancestors().filter_map(stored).collect()
 }
 
 /// True if something that people govern has changed.
-pub fn changes_something(applied: &Applied) -> bool {
+pub fn changes_governed_state(applied: &Transition) -> bool {
     let is_upkeep = matches!(applied.result, Ok(Outcome::ClusterVersionRaised { .. }));
     !is_upkeep && applied.changes.iter().any(|change| !is_bookkeeping(change))
 }

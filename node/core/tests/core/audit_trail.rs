@@ -7,7 +7,9 @@ use confman_core::ids::Timestamp;
 use confman_core::namespace::{Governance, PublishMode, Workflow, governance_digest};
 use confman_core::principal::Principal;
 use confman_core::publish_request::Decision;
-use confman_testing::builders::{KEY, governance, reviewing, seconds, settings, sign, verdict, workflow};
+use confman_testing::builders::{
+    KEY, governance, result_label, seconds, settings, sign, stamped_review_command, workflow,
+};
 use confman_testing::world::World;
 
 /// A trail with every kind of event that a reviewed change can leave.
@@ -46,7 +48,7 @@ fn rechained(events: &[AuditEvent]) -> Vec<AuditEvent> {
 }
 
 /// What verifying `trail` against `head` finds.
-fn finding(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
+fn verification_result(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
     match verify(trail, head) {
         Ok(()) => "whole",
         Err(ChainError::Altered { .. }) => "altered",
@@ -57,17 +59,17 @@ fn finding(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
 }
 
 /// Governance of `/payments`, in which `leads` are admins.
-fn led_by(leads: &str, approvers: u8) -> Governance {
+fn admin_governance(leads: &str, approvers: u8) -> Governance {
     Governance {
         workflow: Some(workflow(approvers)),
         ..governance(&[(Role::Admin, &[leads])])
     }
 }
 
-type Told = (String, Vec<String>, Option<String>, (Option<Digest>, Option<Digest>));
+type EventSummary = (String, Vec<String>, Option<String>, (Option<Digest>, Option<Digest>));
 
 /// Actor's name, groups and stamp key of the last event, and the digests that it names.
-fn told(world: &World) -> Told {
+fn last_event_summary(world: &World) -> EventSummary {
     let event = world.state.audit().last().expect("an event").clone();
     let change = event.change.expect("a change");
     let groups = event.actor.groups.iter().map(ToString::to_string).collect();
@@ -81,22 +83,25 @@ fn told(world: &World) -> Told {
 }
 
 #[test]
-fn governance_events_name_old_and_new_governance_and_what_gave_the_right() {
-    let courier = || Principal::courier().to_string();
+fn governance_events_record_digests_and_granting_groups() {
+    let operator = || Principal::operator().to_string();
     let signed = || Some(KEY.to_owned());
     let mut world = World::new();
     let root = world.namespace("/").expect("/ is there");
     let floor = governance_digest(&root.settings);
-    assert_eq!(told(&world), (courier(), Vec::new(), None, (None, Some(floor))));
+    assert_eq!(
+        last_event_summary(&world),
+        (operator(), Vec::new(), None, (None, Some(floor)))
+    );
 
-    let (first, second) = (led_by("group:leads", 1), led_by("group:leads", 2));
+    let (first, second) = (admin_governance("group:leads", 1), admin_governance("group:leads", 2));
     let (old, new) = (
         governance_digest(&settings(first.clone())),
         governance_digest(&settings(second.clone())),
     );
     world.add_namespace("/payments", first);
     assert_eq!(
-        told(&world),
+        last_event_summary(&world),
         ("user:root".to_owned(), Vec::new(), signed(), (None, Some(old)))
     );
 
@@ -105,17 +110,20 @@ fn governance_events_name_old_and_new_governance_and_what_gave_the_right() {
     tightened.expect("a declaration");
     let leads = vec!["group:leads".to_owned()];
     assert_eq!(
-        told(&world),
+        last_event_summary(&world),
         ("user:ann".to_owned(), leads, signed(), (Some(old), Some(new)))
     );
 
     world.release("payments");
-    assert_eq!(told(&world), (courier(), Vec::new(), None, (Some(new), Some(new))));
-    assert_eq!(verify(world.state.audit(), &world.head()), Ok(()));
+    assert_eq!(
+        last_event_summary(&world),
+        (operator(), Vec::new(), None, (Some(new), Some(new)))
+    );
+    assert_eq!(verify(world.state.audit(), &world.audit_head()), Ok(()));
 }
 
 #[test]
-fn nothing_of_a_namespace_that_goes_with_its_object_is_said_to_be_in_force() {
+fn namespace_deleted_with_object_has_no_new_digest() {
     let mut world = World::new();
     let own = Governance {
         goes_with_object: true,
@@ -126,11 +134,11 @@ fn nothing_of_a_namespace_that_goes_with_its_object_is_said_to_be_in_force() {
     world.add_namespace("/payments", own);
     world.release("payments");
     assert_eq!(world.last_events(), [AuditAction::NamespaceDeleted]);
-    assert_eq!(told(&world).3, (Some(before), None));
+    assert_eq!(last_event_summary(&world).3, (Some(before), None));
 }
 
 #[test]
-fn a_publication_by_hand_says_how_its_publisher_came_and_what_they_wrote() {
+fn manual_publish_records_stamp_key_and_comment() {
     let mut world = World::with_request(Workflow {
         publish: Some(PublishMode::Manual),
         ..workflow(1)
@@ -139,7 +147,7 @@ fn a_publication_by_hand_says_how_its_publisher_came_and_what_they_wrote() {
     let mut statement = world.review_statement("carol", "r1", Decision::Publish);
     statement.comment = Some("after the release".to_owned());
     world
-        .apply(reviewing("r1", sign(statement, KEY)))
+        .apply(stamped_review_command("r1", sign(statement, KEY)))
         .expect("a publication");
     let event = world.state.audit().last().expect("an event");
     assert_eq!(event.action, AuditAction::ConfigPublished);
@@ -152,10 +160,10 @@ fn a_publication_by_hand_says_how_its_publisher_came_and_what_they_wrote() {
 }
 
 #[test]
-fn every_transition_leaves_one_event_and_every_refusal_none() {
+fn transitions_are_audited_and_rejections_are_not() {
     let mut world = world();
-    assert_eq!(verdict(&world.approve("dan", "r3")), "RequestNotPending");
-    assert_eq!(verdict(&world.approve("bob", "r1")), "ok", "a repeat");
+    assert_eq!(result_label(&world.approve("dan", "r3")), "RequestNotPending");
+    assert_eq!(result_label(&world.approve("bob", "r1")), "ok", "a repeat");
     let actions: Vec<AuditAction> = world.state.audit().iter().map(|event| event.action).collect();
     let expected = [
         AuditAction::ClusterInitialised,
@@ -172,11 +180,11 @@ fn every_transition_leaves_one_event_and_every_refusal_none() {
         AuditAction::RequestWithdrawn,
     ];
     assert_eq!(actions, expected);
-    assert_eq!(verify(world.state.audit(), &world.head()), Ok(()));
+    assert_eq!(verify(world.state.audit(), &world.audit_head()), Ok(()));
 }
 
 #[test]
-fn a_publication_says_what_changed_and_under_which_request() {
+fn publish_event_records_change_and_request() {
     let world = world();
     let published = world
         .state
@@ -186,7 +194,7 @@ fn a_publication_says_what_changed_and_under_which_request() {
     let published = published.expect("it was published");
     let change = published.change.as_ref().expect("something changed");
     assert_eq!((change.previous_version, change.new_version), (None, Some(1)));
-    let live = world.live("/payments", "rate").expect("it is live");
+    let live = world.live_version("/payments", "rate").expect("it is live");
     assert_eq!((change.previous_digest, change.new_digest), (None, live.digest));
     let workflow = published.workflow.as_ref().expect("it was requested");
     assert_eq!(workflow.request_id.as_str(), "r1");
@@ -196,7 +204,7 @@ fn a_publication_says_what_changed_and_under_which_request() {
 }
 
 #[test]
-fn an_approval_names_the_key_that_stamped_it() {
+fn review_events_record_stamp_key() {
     let world = world();
     let reviewed = [
         AuditAction::RequestApproved,
@@ -214,22 +222,26 @@ fn an_approval_names_the_key_that_stamped_it() {
 }
 
 #[test]
-fn an_edited_event_shows() {
+fn edited_event_is_detected() {
     let world = world();
     let trail = world.state.audit();
     for at in 0..trail.len() {
         let mut edited = trail.to_vec();
         edited[at].comment = Some("nothing to see here".to_owned());
-        assert_eq!(finding(&edited, &world.head()), "altered", "event {at}");
+        assert_eq!(
+            verification_result(&edited, &world.audit_head()),
+            "altered",
+            "event {at}"
+        );
         edited[at] = forged(&edited[at], |_| {});
         let expected = if at + 1 == trail.len() { "truncated" } else { "broken" };
         assert_eq!(
-            finding(&edited, &world.head()),
+            verification_result(&edited, &world.audit_head()),
             expected,
             "event {at}, with a hash that holds"
         );
         assert_eq!(
-            finding(&rechained(&edited), &world.head()),
+            verification_result(&rechained(&edited), &world.audit_head()),
             "truncated",
             "event {at}, all chained anew"
         );
@@ -237,26 +249,30 @@ fn an_edited_event_shows() {
 }
 
 #[test]
-fn a_dropped_event_shows() {
+fn dropped_event_is_detected() {
     let world = world();
     let trail = world.state.audit();
     for at in 0..trail.len() {
         let mut shorter = trail.to_vec();
         shorter.remove(at);
         let expected = if at + 1 == trail.len() { "truncated" } else { "broken" };
-        assert_eq!(finding(&shorter, &world.head()), expected, "event {at}");
         assert_eq!(
-            finding(&rechained(&shorter), &world.head()),
+            verification_result(&shorter, &world.audit_head()),
+            expected,
+            "event {at}"
+        );
+        assert_eq!(
+            verification_result(&rechained(&shorter), &world.audit_head()),
             "truncated",
             "event {at}, all chained anew"
         );
     }
-    assert_eq!(finding(&[], &world.head()), "truncated");
-    assert_eq!(finding(&[], &AuditHead::default()), "whole");
+    assert_eq!(verification_result(&[], &world.audit_head()), "truncated");
+    assert_eq!(verification_result(&[], &AuditHead::default()), "whole");
 }
 
 #[test]
-fn an_inserted_event_shows() {
+fn inserted_event_is_detected() {
     let world = world();
     let trail = world.state.audit();
     for at in 0..=trail.len() {
@@ -264,9 +280,13 @@ fn an_inserted_event_shows() {
         let before = at.checked_sub(1).map_or(Digest::ZERO, |before| trail[before].hash);
         let copied = forged(&trail[at.min(trail.len() - 1)], |event| event.previous_hash = before);
         longer.insert(at, copied);
-        assert_ne!(finding(&longer, &world.head()), "whole", "before event {at}");
         assert_ne!(
-            finding(&rechained(&longer), &world.head()),
+            verification_result(&longer, &world.audit_head()),
+            "whole",
+            "before event {at}"
+        );
+        assert_ne!(
+            verification_result(&rechained(&longer), &world.audit_head()),
             "whole",
             "before event {at}, all chained anew"
         );
@@ -274,21 +294,25 @@ fn an_inserted_event_shows() {
 }
 
 #[test]
-fn events_that_changed_places_show() {
+fn swapped_events_are_detected() {
     let world = world();
     let trail = world.state.audit();
     for at in 1..trail.len() {
         let mut swapped = trail.to_vec();
         swapped.swap(at - 1, at);
-        assert_eq!(finding(&swapped, &world.head()), "broken", "event {at}");
-        let anew = rechained(&swapped);
+        assert_eq!(
+            verification_result(&swapped, &world.audit_head()),
+            "broken",
+            "event {at}"
+        );
+        let relinked = rechained(&swapped);
         let head = AuditHead {
-            count: anew.len() as u64,
-            hash: anew.last().expect("there are events").hash,
-            time: world.head().time,
+            count: relinked.len() as u64,
+            hash: relinked.last().expect("there are events").hash,
+            time: world.audit_head().time,
         };
         assert_eq!(
-            finding(&anew, &head),
+            verification_result(&relinked, &head),
             "out of order",
             "event {at}, all chained anew, head and all"
         );
@@ -296,11 +320,14 @@ fn events_that_changed_places_show() {
 }
 
 #[test]
-fn a_trail_whose_head_says_another_number_shows() {
+fn wrong_event_count_in_head_is_detected() {
     let world = world();
-    for count in [world.head().count - 1, world.head().count + 1] {
-        let head = AuditHead { count, ..world.head() };
-        assert_eq!(finding(world.state.audit(), &head), "truncated");
+    for count in [world.audit_head().count - 1, world.audit_head().count + 1] {
+        let head = AuditHead {
+            count,
+            ..world.audit_head()
+        };
+        assert_eq!(verification_result(world.state.audit(), &head), "truncated");
     }
 }
 
@@ -308,7 +335,7 @@ fn a_trail_whose_head_says_another_number_shows() {
 type Forgery = fn(&mut AuditEvent);
 
 #[test]
-fn order_is_by_index_then_sequence_and_neither_term_nor_time_run_back() {
+fn decreasing_index_term_or_time_is_detected() {
     let world = world();
     let trail = world.state.audit();
     let last = trail.len() - 1;
@@ -326,19 +353,19 @@ fn order_is_by_index_then_sequence_and_neither_term_nor_time_run_back() {
         trail[last] = forged(&trail[last], change);
         let head = AuditHead {
             hash: trail[last].hash,
-            ..world.head()
+            ..world.audit_head()
         };
-        assert_eq!(finding(&trail, &head), "out of order", "{what}");
+        assert_eq!(verification_result(&trail, &head), "out of order", "{what}");
     }
 }
 
 #[test]
-fn time_never_runs_back_when_a_new_leaders_clock_does() {
+fn event_time_is_monotonic_despite_leader_clock_skew() {
     let mut world = world();
-    let before = world.head().time;
+    let before = world.audit_head().time;
     world.now = seconds(1);
     world.submit("eve", "r9", "9").expect("a submission");
-    assert_eq!(world.head().time, before);
+    assert_eq!(world.audit_head().time, before);
     assert_eq!(world.request("r9").expect("it exists").steps[0].at, before);
-    assert_eq!(verify(world.state.audit(), &world.head()), Ok(()));
+    assert_eq!(verify(world.state.audit(), &world.audit_head()), Ok(()));
 }

@@ -24,7 +24,7 @@ fn add_children(world: &mut World, numbers: std::ops::Range<usize>, inherit: boo
 }
 
 #[test]
-fn a_write_above_too_many_inheriting_namespaces_is_refused_from_cluster_version_3() {
+fn write_with_too_many_descendants_is_rejected_from_version_3() {
     let mut world = World::with_payments(Workflow {
         require_approval: false,
         ..Workflow::REVIEWED
@@ -38,7 +38,12 @@ fn a_write_above_too_many_inheriting_namespaces_is_refused_from_cluster_version_
     assert!(matches!(&refused, Err(Rejection::InvalidField { detail, .. }) if detail.contains("20000")));
 
     add_children(&mut world, 0..1, false);
-    let accepted = world.propose(confman_testing::builders::writing("bob", "/payments", "rate", "2"));
+    let accepted = world.propose(confman_testing::builders::put_entry_command(
+        "bob",
+        "/payments",
+        "rate",
+        "2",
+    ));
     let listed = accepted
         .changes
         .iter()

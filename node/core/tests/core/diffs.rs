@@ -30,12 +30,12 @@ fn lines(diff: &Diff) -> Vec<String> {
         .collect()
 }
 
-fn between(before: &str, after: &str) -> Vec<String> {
+fn diff_lines(before: &str, after: &str) -> Vec<String> {
     lines(&diff(Some(&value(before)), Some(&value(after)), false))
 }
 
 /// `before` with the diff applied as RFC 6902 says, by a crate that knows nothing of ours.
-fn applied(before: &Value, diff: &Diff) -> Value {
+fn apply_patch(before: &Value, diff: &Diff) -> Value {
     let operations = diff.entries.iter().map(|entry| {
         let mut operation = json!({"op": entry.op.name(), "path": entry.pointer});
         if let Some(after) = &entry.after {
@@ -58,11 +58,11 @@ fn equal_values_have_no_diff() {
 }
 
 #[test]
-fn members_are_added_removed_and_replaced_where_they_are() {
+fn object_members_are_added_removed_and_replaced() {
     let before = "{\"a\":1,\"b\":{\"c\":true,\"x/y~z\":[]},\"gone\":null}";
     let after = "{\"a\":\"1\",\"b\":{\"c\":true,\"x/y~z\":{}},\"new\":{\"d\":1}}";
     assert_eq!(
-        between(before, after),
+        diff_lines(before, after),
         [
             "replace /a 1 \"1\"",
             "replace /b/x~1y~0z [] {}",
@@ -73,36 +73,36 @@ fn members_are_added_removed_and_replaced_where_they_are() {
 }
 
 #[test]
-fn an_item_inserted_or_removed_is_one_entry() {
-    assert_eq!(between("[1,2,3]", "[0,1,2,3]"), ["add /0 - 0"]);
-    assert_eq!(between("[1,2,3]", "[1,2,3,4]"), ["add /3 - 4"]);
-    assert_eq!(between("[1,2,3]", "[1,3]"), ["remove /1 2 -"]);
-    assert_eq!(between("[1,2,3]", "[3]"), ["remove /0 1 -", "remove /0 2 -"]);
-    assert_eq!(between("[1,2,3]", "[1,9,3]"), ["replace /1 2 9"]);
+fn array_insertion_or_removal_is_one_entry() {
+    assert_eq!(diff_lines("[1,2,3]", "[0,1,2,3]"), ["add /0 - 0"]);
+    assert_eq!(diff_lines("[1,2,3]", "[1,2,3,4]"), ["add /3 - 4"]);
+    assert_eq!(diff_lines("[1,2,3]", "[1,3]"), ["remove /1 2 -"]);
+    assert_eq!(diff_lines("[1,2,3]", "[3]"), ["remove /0 1 -", "remove /0 2 -"]);
+    assert_eq!(diff_lines("[1,2,3]", "[1,9,3]"), ["replace /1 2 9"]);
     assert_eq!(
-        between("[1,2,3,4]", "[0,1,3,4,5]"),
+        diff_lines("[1,2,3,4]", "[0,1,3,4,5]"),
         ["add /0 - 0", "remove /2 2 -", "add /4 - 5"]
     );
 }
 
 #[test]
-fn a_changed_item_is_looked_into() {
+fn changed_array_item_is_diffed_recursively() {
     let before = "[{\"host\":\"a\",\"port\":1},{\"host\":\"b\",\"port\":2}]";
     let after = "[{\"host\":\"a\",\"port\":1},{\"host\":\"b\",\"port\":3}]";
-    assert_eq!(between(before, after), ["replace /1/port 2 3"]);
+    assert_eq!(diff_lines(before, after), ["replace /1/port 2 3"]);
 }
 
 #[test]
-fn a_value_that_came_or_went_or_has_another_type_changed_as_a_whole() {
+fn added_removed_or_retyped_value_changes_whole() {
     assert_eq!(lines(&diff(None, Some(&value("1")), false)), ["add  - 1"]);
     assert_eq!(lines(&diff(Some(&value("1")), None, false)), ["remove  1 -"]);
-    assert_eq!(between("1", "\"1\""), ["replace  1 \"1\""]);
-    assert_eq!(between("{\"a\":1}", "[1]"), ["replace  {\"a\":1} [1]"]);
-    assert_eq!(between("9007199254740992", "9007199254740994").len(), 1);
+    assert_eq!(diff_lines("1", "\"1\""), ["replace  1 \"1\""]);
+    assert_eq!(diff_lines("{\"a\":1}", "[1]"), ["replace  {\"a\":1} [1]"]);
+    assert_eq!(diff_lines("9007199254740992", "9007199254740994").len(), 1);
 }
 
 #[test]
-fn bytes_are_told_by_size_and_digest() {
+fn binary_values_show_size_and_digest() {
     let bytes = ConfigValue::from_bytes(vec![0, 1, 2]).expect("small");
     let text = ConfigValue::from_text("AAEC").expect("small");
     let found = diff(Some(&text), Some(&bytes), false);
@@ -112,7 +112,7 @@ fn bytes_are_told_by_size_and_digest() {
 }
 
 #[test]
-fn a_masked_diff_tells_that_something_changed_and_nothing_else() {
+fn masked_diff_reveals_no_content() {
     let (before, after) = (
         value("{\"pin\":\"1234\",\"same\":1}"),
         value("{\"pin\":\"9876\",\"same\":1}"),
@@ -133,7 +133,7 @@ fn a_masked_diff_tells_that_something_changed_and_nothing_else() {
 }
 
 #[test]
-fn a_long_diff_is_cut_and_says_so() {
+fn oversized_diff_is_truncated() {
     let numbers = |range: std::ops::Range<usize>| json!(range.collect::<Vec<_>>()).to_string();
     let found = diff(Some(&value("[]")), Some(&value(&numbers(0..2 * MAX_ENTRIES))), false);
     assert_eq!((found.entries.len(), found.truncated), (MAX_ENTRIES, true));
@@ -142,7 +142,7 @@ fn a_long_diff_is_cut_and_says_so() {
 }
 
 #[test]
-fn a_long_name_above_many_changes_cannot_blow_a_diff_up() {
+fn pointer_bytes_are_bounded_for_huge_member_names() {
     let name = "n".repeat(100_000);
     let document = |item: u32| json!({&name: vec![item; 500]}).to_string();
     let found = diff(Some(&value(&document(1))), Some(&value(&document(2))), false);
@@ -161,7 +161,7 @@ fn arrays_too_long_to_align_are_compared_by_index() {
         false,
     );
     assert!(!found.truncated);
-    assert_eq!(applied(&json!(before), &found), json!(after));
+    assert_eq!(apply_patch(&json!(before), &found), json!(after));
 }
 
 fn documents() -> impl Strategy<Value = Value> {
@@ -182,15 +182,15 @@ fn documents() -> impl Strategy<Value = Value> {
 
 proptest! {
     #[test]
-    fn applying_the_diff_to_the_one_value_gives_the_other(before in documents(), after in documents()) {
+    fn applying_diff_to_before_yields_after(before in documents(), after in documents()) {
         let found = diff(Some(&value(&before.to_string())), Some(&value(&after.to_string())), false);
         prop_assert!(!found.truncated);
         prop_assert_eq!(found.entries.is_empty(), before == after);
-        prop_assert_eq!(applied(&before, &found), after);
+        prop_assert_eq!(apply_patch(&before, &found), after);
     }
 
     #[test]
-    fn each_entry_carries_what_was_there(before in documents(), after in documents()) {
+    fn each_entry_carries_old_content(before in documents(), after in documents()) {
         let found = diff(Some(&value(&before.to_string())), Some(&value(&after.to_string())), false);
         let mut document = before;
         for entry in found.entries {
@@ -199,7 +199,7 @@ proptest! {
                 DiffOp::Add => prop_assert!(entry.before.is_none()),
                 DiffOp::Remove | DiffOp::Replace => prop_assert_eq!(there, entry.before.as_ref().map(parsed)),
             }
-            document = applied(&document, &Diff { entries: vec![entry], truncated: false });
+            document = apply_patch(&document, &Diff { entries: vec![entry], truncated: false });
         }
     }
 }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, seen};
+use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, resolve_key};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::{ConfigNamespace, Governance, inherited};
+use confman_core::namespace::{ConfigNamespace, Governance, inheritance_chain};
 use confman_testing::builders::{key, path, stored_namespace};
 use proptest::prelude::*;
 
@@ -17,7 +17,7 @@ type Keys = BTreeMap<ConfigKey, (u64, bool)>;
 type Tree = BTreeMap<NamespacePath, (Arc<ConfigNamespace>, Keys)>;
 
 /// What is seen of a key: the namespace it comes from, and the version there.
-type Seen = BTreeMap<ConfigKey, (NamespacePath, u64)>;
+type ResolvedView = BTreeMap<ConfigKey, (NamespacePath, u64)>;
 
 fn namespace(at: NamespacePath, inherit: bool) -> ConfigNamespace {
     let governance = Governance {
@@ -50,29 +50,29 @@ fn any_tree() -> impl Strategy<Value = Tree> {
 
 /// The namespaces that are seen through `at`, nearest first.
 fn lineage<'t>(tree: &'t Tree, at: &NamespacePath) -> Vec<&'t (Arc<ConfigNamespace>, Keys)> {
-    let places = at.self_and_ancestors();
-    let existing: Vec<_> = places.filter_map(|place| tree.get(&place)).collect();
-    let reached = inherited(existing.iter().map(|(namespace, _)| namespace.as_ref())).count();
+    let paths = at.self_and_ancestors();
+    let existing: Vec<_> = paths.filter_map(|ancestor| tree.get(&ancestor)).collect();
+    let reached = inheritance_chain(existing.iter().map(|(namespace, _)| namespace.as_ref())).count();
     existing.into_iter().take(reached).collect()
 }
 
 /// By the definition, from above: each namespace puts its keys over what came so far, but for what is final by then.
-fn by_definition(tree: &Tree, at: &NamespacePath) -> Seen {
-    let mut places: Vec<NamespacePath> = Vec::new();
-    for place in at.self_and_ancestors() {
-        let Some((namespace, _)) = tree.get(&place) else {
+fn reference_view(tree: &Tree, at: &NamespacePath) -> ResolvedView {
+    let mut paths: Vec<NamespacePath> = Vec::new();
+    for ancestor in at.self_and_ancestors() {
+        let Some((namespace, _)) = tree.get(&ancestor) else {
             continue;
         };
-        places.push(place);
+        paths.push(ancestor);
         if !namespace.settings.governance.inherit {
             break;
         }
     }
-    let (mut view, mut fixed) = (Seen::new(), BTreeSet::new());
-    for place in places.iter().rev() {
-        for (name, (version, is_final)) in &tree[place].1 {
+    let (mut view, mut fixed) = (ResolvedView::new(), BTreeSet::new());
+    for ancestor in paths.iter().rev() {
+        for (name, (version, is_final)) in &tree[ancestor].1 {
             if !fixed.contains(name) {
-                view.insert(name.clone(), (place.clone(), *version));
+                view.insert(name.clone(), (ancestor.clone(), *version));
             }
             if *is_final {
                 fixed.insert(name.clone());
@@ -82,7 +82,7 @@ fn by_definition(tree: &Tree, at: &NamespacePath) -> Seen {
     view
 }
 
-fn own(name: &ConfigKey, (version, is_final): (u64, bool)) -> OwnKey {
+fn own_key(name: &ConfigKey, (version, is_final): (u64, bool)) -> OwnKey {
     OwnKey {
         key: name.clone(),
         version,
@@ -96,7 +96,7 @@ fn page(tree: &Tree, at: &NamespacePath, after: Option<&ConfigKey>, limit: usize
         let rest = keys
             .iter()
             .filter(move |(name, _)| after.is_none_or(|after| *name > after));
-        rest.map(|(name, found)| Ok::<_, Infallible>(own(name, *found)))
+        rest.map(|(name, found)| Ok::<_, Infallible>(own_key(name, *found)))
     });
     let page = EffectiveKeys::over(layers).take(limit);
     page.map(|found| match found {
@@ -110,9 +110,9 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn pages_of_any_size_are_the_view_by_definition(tree in any_tree(), limit in 1..5_usize) {
+    fn paged_view_matches_reference(tree in any_tree(), limit in 1..5_usize) {
         for at in tree.keys() {
-            let (mut merged, mut order, mut after) = (Seen::new(), Vec::new(), None);
+            let (mut merged, mut order, mut after) = (ResolvedView::new(), Vec::new(), None);
             loop {
                 let page = page(&tree, at, after.as_ref(), limit);
                 let is_last = page.len() < limit;
@@ -128,21 +128,21 @@ proptest! {
             }
             prop_assert!(order.is_sorted(), "{:?}", order);
             prop_assert_eq!(order.len(), merged.len(), "each key once");
-            prop_assert_eq!(merged, by_definition(&tree, at), "at {}", at);
+            prop_assert_eq!(merged, reference_view(&tree, at), "at {}", at);
         }
     }
 
     #[test]
-    fn one_key_alone_is_what_it_is_in_the_view(tree in any_tree()) {
+    fn single_key_lookup_matches_reference(tree in any_tree()) {
         for at in tree.keys() {
-            let expected = by_definition(&tree, at);
+            let expected = reference_view(&tree, at);
             for name in ["A", "B", "a", "a.b", "z"].map(key) {
                 let layers = lineage(&tree, at).into_iter().enumerate();
                 let found = layers.filter_map(|(layer, (_, keys))| {
-                    let own = own(&name, *keys.get(&name)?);
+                    let own = own_key(&name, *keys.get(&name)?);
                     Some(EffectiveKey { layer, own })
                 });
-                let seen = seen(found.collect());
+                let seen = resolve_key(found.collect());
                 let seen = seen.map(|seen| (lineage(&tree, at)[seen.layer].0.path.clone(), seen.own.version));
                 prop_assert_eq!(seen.as_ref(), expected.get(&name), "{} at {}", name, at);
             }
@@ -151,8 +151,8 @@ proptest! {
 }
 
 #[test]
-fn a_layer_that_cannot_be_read_ends_the_view_with_its_fault() {
-    let good = |name: &str| Ok(own(&key(name), (1, false)));
+fn unreadable_layer_ends_view_with_error() {
+    let good = |name: &str| Ok(own_key(&key(name), (1, false)));
     let layers = [vec![good("A"), good("C")], vec![good("B"), Err("the disk is gone")]];
     let view: Vec<_> = EffectiveKeys::over(layers.map(Vec::into_iter)).take(3).collect();
     let keys: Vec<_> = view.iter().flatten().map(|found| found.own.key.to_string()).collect();

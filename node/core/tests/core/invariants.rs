@@ -12,12 +12,12 @@ use confman_core::state::Change;
 use confman_testing::acts::any_history;
 use confman_testing::builders::reason;
 use confman_testing::history::play;
-use confman_testing::world::{World, changes_something};
+use confman_testing::world::{World, changes_governed_state};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::TestRunner;
 
-use crate::judge::{Judge, version_of};
+use crate::oracle::{Oracle, version_of};
 
 fn config() -> ProptestConfig {
     ProptestConfig {
@@ -33,14 +33,14 @@ proptest! {
 
     #[test]
     fn published_had_enough_distinct_eligible_approvers(history in any_history()) {
-        let mut judge = Judge::default();
+        let mut oracle = Oracle::default();
         for entry in play(&history).log {
-            judge.judge(&entry);
+            oracle.check_entry(&entry);
         }
     }
 
     #[test]
-    fn rejected_changes_nothing(history in any_history()) {
+    fn rejected_commands_change_nothing(history in any_history()) {
         let world = play(&history);
         let mut state = MemoryState::default();
         for entry in &world.log {
@@ -56,7 +56,7 @@ proptest! {
     }
 
     #[test]
-    fn same_log_same_state(history in any_history()) {
+    fn replaying_log_gives_same_state(history in any_history()) {
         let world = play(&history);
         let mut state = MemoryState::default();
         for entry in &world.log {
@@ -71,7 +71,7 @@ proptest! {
     }
 
     #[test]
-    fn proposing_everything_again_at_once_changes_nothing_more(history in any_history()) {
+    fn repeating_each_proposal_changes_nothing(history in any_history()) {
         let world = play(&history);
         let mut state = MemoryState::default();
         for entry in &world.log {
@@ -83,12 +83,12 @@ proptest! {
     }
 
     #[test]
-    fn the_trail_tells_every_change_and_holds(history in any_history()) {
+    fn audit_log_is_complete_and_verifies(history in any_history()) {
         let world = play(&history);
-        prop_assert_eq!(audit::verify(world.state.audit(), &world.head()), Ok(()));
-        let mut told = BTreeMap::new();
+        prop_assert_eq!(audit::verify(world.state.audit(), &world.audit_head()), Ok(()));
+        let mut event_counts = BTreeMap::new();
         for event in world.state.audit() {
-            *told.entry(event.position.index).or_insert(0) += 1;
+            *event_counts.entry(event.position.index).or_insert(0) += 1;
         }
         for entry in &world.log {
             let in_force = |change: &Change| {
@@ -104,18 +104,18 @@ proptest! {
                 matches!(change, Change::PutRequest(request) if request.state == RequestState::Withdrawn)
             });
             let governed = matches!(entry.proposal.command, Command::DeclareNamespace(_));
-            let expected = match (!changes_something(&entry.applied), (published && reviewed) || (governed && withdrawn)) {
+            let expected = match (!changes_governed_state(&entry.applied), (published && reviewed) || (governed && withdrawn)) {
                 (true, _) => 0,
                 (false, false) => 1,
                 (false, true) => 2,
             };
             let further_keys = entry.applied.changes.iter().filter_map(version_of).skip(1).count();
-            prop_assert_eq!(told.get(&entry.at.index).copied().unwrap_or(0), expected + further_keys);
+            prop_assert_eq!(event_counts.get(&entry.at.index).copied().unwrap_or(0), expected + further_keys);
         }
     }
 
     #[test]
-    fn versions_are_numbered_without_gaps_and_never_change(history in any_history()) {
+    fn versions_are_gapless_and_immutable(history in any_history()) {
         let world = play(&history);
         let mut last = BTreeMap::new();
         let mut written = Vec::new();
@@ -131,7 +131,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_final_stays_final(history in any_history()) {
+    fn closed_requests_never_change(history in any_history()) {
         let mut ended: BTreeMap<String, RequestState> = BTreeMap::new();
         for change in play(&history).log.iter().flat_map(|entry| &entry.applied.changes) {
             if let Change::PutRequest(request) = change {
@@ -146,7 +146,7 @@ proptest! {
 }
 
 /// The worlds after `count` histories that are the same on every run.
-pub(crate) fn sampled(count: usize) -> impl Iterator<Item = World> {
+pub(crate) fn sample_worlds(count: usize) -> impl Iterator<Item = World> {
     let mut runner = TestRunner::deterministic();
     let strategy = any_history();
     (0..count).map(move |_| play(&strategy.new_tree(&mut runner).expect("a history").current()))
@@ -154,22 +154,22 @@ pub(crate) fn sampled(count: usize) -> impl Iterator<Item = World> {
 
 /// Mutations name this test, because its histories are the same on every run.
 #[test]
-fn the_judge_accepts_a_fixed_sample_of_histories() {
-    for world in sampled(512) {
-        let mut judge = Judge::default();
-        world.log.iter().for_each(|entry| judge.judge(entry));
+fn oracle_accepts_fixed_sample_of_histories() {
+    for world in sample_worlds(512) {
+        let mut oracle = Oracle::default();
+        world.log.iter().for_each(|entry| oracle.check_entry(entry));
     }
 }
 
 #[test]
-fn histories_reach_publications_and_every_refusal_that_matters() {
+fn histories_reach_publications_and_key_rejections() {
     let mut outcomes: BTreeMap<String, usize> = BTreeMap::new();
     let mut several = 0;
-    for world in sampled(96) {
+    for world in sample_worlds(96) {
         for entry in &world.log {
             let name = match &entry.applied.result {
                 Err(rejection) => reason(rejection),
-                Ok(Outcome::Request(request)) if changes_something(&entry.applied) => {
+                Ok(Outcome::Request(request)) if changes_governed_state(&entry.applied) => {
                     several += usize::from(request.state == RequestState::Published && request.required_approvals > 1);
                     request.state.to_string()
                 }
@@ -180,7 +180,7 @@ fn histories_reach_publications_and_every_refusal_that_matters() {
             *outcomes.entry(name).or_default() += 1;
         }
     }
-    for (name, least) in [
+    for (name, min) in [
         ("Published", 64),
         ("PendingReview", 200),
         ("Superseded", 5),
@@ -201,13 +201,13 @@ fn histories_reach_publications_and_every_refusal_that_matters() {
         ("ApprovalRequired", 5),
     ] {
         let reached = outcomes.get(name).copied().unwrap_or(0);
-        assert!(reached >= least, "{name} only {reached} times: {outcomes:?}");
+        assert!(reached >= min, "{name} only {reached} times: {outcomes:?}");
     }
     assert!(several >= 20, "published with several approvers only {several} times");
 }
 
 #[test]
-fn histories_lose_rights_between_an_approval_and_the_decision() {
+fn histories_include_roles_revoked_after_approval() {
     let approved_and_dropped = |world: &World| {
         let versions = world.state.versions();
         let mut counted = versions.filter_map(|version| {
@@ -216,30 +216,30 @@ fn histories_lose_rights_between_an_approval_and_the_decision() {
         });
         counted.any(|(counted, given)| counted < given)
     };
-    let reached = sampled(2000).any(|world| approved_and_dropped(&world));
+    let reached = sample_worlds(2000).any(|world| approved_and_dropped(&world));
     assert!(reached, "an approval that did not count any more");
 }
 
 #[test]
-fn the_judge_is_no_yes_man() {
-    let worlds: Vec<World> = sampled(16).collect();
-    let condemned = |change: fn(&mut Vec<confman_testing::world::Entry>)| {
+fn oracle_detects_tampered_logs() {
+    let worlds: Vec<World> = sample_worlds(16).collect();
+    let count_failures = |change: fn(&mut Vec<confman_testing::world::LoggedProposal>)| {
         let mut caught = 0;
         for world in &worlds {
             let mut log = world.log.clone();
             change(&mut log);
-            let verdict = std::panic::catch_unwind(|| {
-                let mut judge = Judge::default();
+            let result = std::panic::catch_unwind(|| {
+                let mut oracle = Oracle::default();
                 for entry in &log {
-                    judge.judge(entry);
+                    oracle.check_entry(entry);
                 }
             });
-            caught += usize::from(verdict.is_err());
+            caught += usize::from(result.is_err());
         }
         caught
     };
-    assert_eq!(condemned(|_| {}), 0);
-    let without_first_approvals = |log: &mut Vec<confman_testing::world::Entry>| {
+    assert_eq!(count_failures(|_| {}), 0);
+    let without_first_approvals = |log: &mut Vec<confman_testing::world::LoggedProposal>| {
         let mut seen = BTreeSet::new();
         log.retain(|entry| {
             let Command::ApproveRequest(review) = &entry.proposal.command else {
@@ -251,16 +251,16 @@ fn the_judge_is_no_yes_man() {
         });
     };
     assert!(
-        condemned(without_first_approvals) > 0,
+        count_failures(without_first_approvals) > 0,
         "an approval that is missing is missed"
     );
-    let under_a_higher_floor = |log: &mut Vec<confman_testing::world::Entry>| {
+    let under_a_higher_floor = |log: &mut Vec<confman_testing::world::LoggedProposal>| {
         if let Command::InitialiseCluster(initialise) = &mut log[0].proposal.command {
             initialise.workflow.min_approvers = 16;
         }
     };
     assert!(
-        condemned(under_a_higher_floor) > 0,
+        count_failures(under_a_higher_floor) > 0,
         "a floor that was not met is missed"
     );
 }

@@ -8,8 +8,8 @@ use confman_core::publish_request::{Decision, RequestSpec};
 use confman_core::stamp::{RequesterStatement, StampedUser};
 use confman_core::value::ConfigValue;
 use confman_testing::builders::{
-    KEY, KEY_DAYS, declaring, governance, initialise, registering, reviewing, seconds, settings, sign, spec, stamp_key,
-    subject, user, value, verdict, workflow,
+    KEY, KEY_DAYS, declare_namespace, governance, initialise, register_key_command, result_label, seconds, settings,
+    sign, spec, stamp_key, stamped_review_command, subject, user, value, workflow,
 };
 use confman_testing::world::World;
 
@@ -20,15 +20,15 @@ fn text(bytes: usize) -> String {
 fn submit(change: impl FnOnce(&mut RequestSpec)) -> String {
     let mut wanted = spec("payments", "rate", "1");
     change(&mut wanted);
-    verdict(&World::with_payments(workflow(1)).submit_spec("ada", "r1", wanted))
+    result_label(&World::with_payments(workflow(1)).submit_spec("ada", "r1", wanted))
 }
 
 fn declare(change: impl FnOnce(&mut NamespaceSettings)) -> String {
     let mut world = World::new();
     let mut settings = settings(governance(&[]));
     change(&mut settings);
-    let command = world.declaration_of("root", "/payments", "payments", settings);
-    verdict(&world.apply(Command::DeclareNamespace(command)))
+    let command = world.declaration_with_settings("root", "/payments", "payments", settings);
+    result_label(&world.apply(Command::DeclareNamespace(command)))
 }
 
 fn comment(bytes: usize, decision: Decision) -> String {
@@ -36,7 +36,7 @@ fn comment(bytes: usize, decision: Decision) -> String {
     let name = if decision == Decision::Withdraw { "ada" } else { "bob" };
     let mut statement = world.review_statement(name, "r1", decision);
     statement.comment = Some(text(bytes));
-    verdict(&world.apply(reviewing("r1", sign(statement, KEY))))
+    result_label(&world.apply(stamped_review_command("r1", sign(statement, KEY))))
 }
 
 fn bootstrap(change: impl FnOnce(&mut InitialiseCluster)) -> String {
@@ -46,7 +46,7 @@ fn bootstrap(change: impl FnOnce(&mut InitialiseCluster)) -> String {
     if let Command::InitialiseCluster(initialise) = &mut command {
         change(initialise);
     }
-    verdict(&world.apply(command))
+    result_label(&world.apply(command))
 }
 
 /// `ok` at the limit and a refusal one above it.
@@ -56,7 +56,7 @@ fn assert_limit(limit: usize, outcome: impl Fn(usize) -> String) {
 }
 
 #[test]
-fn a_requested_value_has_at_most_128_kib() {
+fn requested_value_is_limited_to_128_kib() {
     assert_limit(128 * 1024, |bytes| {
         submit(|spec| spec.value = Some(value(&"x".repeat(bytes))))
     });
@@ -66,7 +66,7 @@ fn a_requested_value_has_at_most_128_kib() {
 }
 
 #[test]
-fn a_put_needs_a_value_and_null_is_one() {
+fn put_requires_value_and_accepts_null() {
     assert_eq!(submit(|spec| spec.value = None), "InvalidField");
     assert_eq!(submit(|spec| spec.value = Some(value("null"))), "ok");
     assert_eq!(
@@ -76,7 +76,7 @@ fn a_put_needs_a_value_and_null_is_one() {
 }
 
 #[test]
-fn a_reason_and_a_comment_have_at_most_two_kib() {
+fn reason_and_comment_are_limited_to_2_kib() {
     assert_limit(2048, |bytes| submit(|spec| spec.reason = Some(text(bytes))));
     for decision in [Decision::Approve, Decision::Reject, Decision::Withdraw] {
         assert_limit(2048, |bytes| comment(bytes, decision));
@@ -90,7 +90,7 @@ fn limits_count_bytes_not_characters() {
 }
 
 #[test]
-fn a_request_is_made_on_behalf_of_at_most_sixteen_people() {
+fn on_behalf_of_is_limited_to_16_users() {
     assert_limit(16, |people| {
         submit(|spec| spec.on_behalf_of = (0..people).map(|at| format!("u{at}")).collect())
     });
@@ -98,7 +98,7 @@ fn a_request_is_made_on_behalf_of_at_most_sixteen_people() {
 }
 
 #[test]
-fn an_expected_version_of_any_size_is_answered() {
+fn huge_expected_version_is_rejected_as_mismatch() {
     for expected in [1, (1 << 53) - 1, 1 << 53, (1 << 53) + 1, u64::MAX] {
         assert_eq!(
             submit(|spec| spec.expected_version = Some(expected)),
@@ -110,7 +110,7 @@ fn an_expected_version_of_any_size_is_answered() {
 }
 
 #[test]
-fn expected_versions_too_large_for_a_double_are_told_apart() {
+fn expected_versions_beyond_double_precision_have_distinct_digests() {
     let digest = |expected| {
         let mut wanted = spec("payments", "rate", "1");
         wanted.expected_version = Some(expected);
@@ -133,7 +133,7 @@ fn descriptive_settings_have_limits() {
 }
 
 #[test]
-fn a_namespace_assigns_roles_to_at_most_256_subjects_in_all() {
+fn roles_are_limited_to_256_subjects() {
     assert_limit(256, |count| {
         declare(|settings| {
             let subjects = |range: std::ops::Range<usize>| range.map(|at| subject(&format!("u{at}"))).collect();
@@ -144,7 +144,7 @@ fn a_namespace_assigns_roles_to_at_most_256_subjects_in_all() {
 }
 
 #[test]
-fn between_one_and_sixteen_approvers_are_asked_for() {
+fn min_approvers_must_be_1_to_16() {
     for (min, expected) in [
         (0, "InvalidField"),
         (1, "ok"),
@@ -167,7 +167,7 @@ fn between_one_and_sixteen_approvers_are_asked_for() {
 }
 
 #[test]
-fn a_cluster_begins_with_one_to_sixty_four_admins() {
+fn bootstrap_requires_1_to_64_admins() {
     let admins = |count: usize| {
         (0..count)
             .map(|at| subject(&format!("u{at}")))
@@ -178,7 +178,7 @@ fn a_cluster_begins_with_one_to_sixty_four_admins() {
 }
 
 #[test]
-fn kubernetes_names_are_names() {
+fn invalid_kubernetes_names_are_rejected() {
     let long = "n".repeat(253);
     for (name, expected) in [
         (long.as_str(), "ok"),
@@ -206,7 +206,7 @@ fn kubernetes_names_are_names() {
             expected,
             "uid {name:?}"
         );
-        let submitted = submit_with(|said| name.clone_into(&mut said.name));
+        let submitted = submit_with(|statement| name.clone_into(&mut statement.name));
         assert_eq!(submitted, expected, "request {name:?}");
     }
 }
@@ -217,17 +217,17 @@ fn claim_with(change: impl FnOnce(&mut Claim)) -> String {
     change(&mut claim);
     let governance: Governance = governance(&[]);
     let statement = world.governance_statement("root", "/payments", &claim.name, &governance);
-    let mut command = declaring("payments", sign(statement, KEY), settings(governance));
+    let mut command = declare_namespace("payments", sign(statement, KEY), settings(governance));
     command.claim = claim;
-    verdict(&world.apply_declaration(&command))
+    result_label(&world.apply_declaration(&command))
 }
 
 #[test]
-fn a_stamp_key_has_a_short_name_and_thirty_two_good_bytes() {
+fn stamp_key_needs_valid_id_and_public_key() {
     let register = |key_id: &str, public: Option<Vec<u8>>| {
         let mut key = stamp_key(key_id, seconds(100));
         key.public_key = public.unwrap_or(key.public_key);
-        verdict(&World::new().apply(registering(key, KEY)))
+        result_label(&World::new().apply(register_key_command(key, KEY)))
     };
     assert_limit(64, |length| register(&"k".repeat(length), None));
     assert_eq!(register("K-1._z", None), "ok");
@@ -246,7 +246,7 @@ fn a_stamp_key_has_a_short_name_and_thirty_two_good_bytes() {
 }
 
 #[test]
-fn a_stamp_key_lives_ninety_days_at_most() {
+fn stamp_key_lifetime_is_limited_to_90_days() {
     let day = 24 * 3600;
     for (name, end, expected) in [
         ("ended", 0, "StampKeyExpired"),
@@ -254,8 +254,8 @@ fn a_stamp_key_lives_ninety_days_at_most() {
         ("longest", 90 * day, "ok"),
         ("too-long", 90 * day + 1, "InvalidField"),
     ] {
-        let registered = World::new().apply(registering(stamp_key(name, seconds(end)), KEY));
-        assert_eq!(verdict(&registered), expected, "{name}");
+        let registered = World::new().apply(register_key_command(stamp_key(name, seconds(end)), KEY));
+        assert_eq!(result_label(&registered), expected, "{name}");
     }
 }
 
@@ -266,11 +266,11 @@ fn submit_with(change: impl FnOnce(&mut RequesterStatement)) -> String {
     change(&mut statement);
     let mut command = world.submission("ada", "r1", wanted);
     command.requester = sign(statement, KEY);
-    verdict(&world.apply(Command::SubmitRequest(command)))
+    result_label(&world.apply(Command::SubmitRequest(command)))
 }
 
 #[test]
-fn a_stamped_user_has_readable_names_and_at_most_sixty_four_groups() {
+fn stamped_user_needs_valid_names_and_at_most_64_groups() {
     let groups = |count: usize| (0..count).map(|at| format!("g{at}")).collect::<Vec<_>>();
     let with = |username: &str, groups: Vec<String>| StampedUser {
         groups,
@@ -291,18 +291,22 @@ fn a_stamped_user_has_readable_names_and_at_most_sixty_four_groups() {
         (with("oidc/ada", Vec::new()), "Forbidden"),
     ];
     for (user, expected) in cases {
-        assert_eq!(submit_with(|said| said.user = user.clone()), expected, "{user:?}");
+        assert_eq!(
+            submit_with(|statement| statement.user = user.clone()),
+            expected,
+            "{user:?}"
+        );
     }
 }
 
 #[test]
-fn a_stamp_carries_200_groups_from_cluster_version_2() {
+fn stamp_allows_200_groups_from_cluster_version_2() {
     for (count, expected) in [(200, "ok"), (201, "InvalidStamp")] {
         let mut world = World::with_payments(workflow(1));
         let raised = world.apply(Command::RaiseClusterVersion(RaiseClusterVersion { to: 2 }));
-        assert_eq!(verdict(&raised), "ok");
+        assert_eq!(result_label(&raised), "ok");
         let groups: Vec<_> = (0..count).map(|at| format!("+g{at}")).collect();
         let command = world.submission(&format!("ada{}", groups.concat()), "r1", spec("payments", "rate", "1"));
-        assert_eq!(verdict(&world.apply(Command::SubmitRequest(command))), expected);
+        assert_eq!(result_label(&world.apply(Command::SubmitRequest(command))), expected);
     }
 }

@@ -4,14 +4,14 @@
 //!
 //! What should have happened is kept beside the state and told by other rules than the ones under test.
 
-mod act;
-mod heard;
+mod action;
+mod oracle;
 mod time;
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use act::Act;
+use action::Action;
 use confman_core::access::Role;
 use confman_core::apply::apply;
 use confman_core::identity::Identity;
@@ -22,10 +22,10 @@ use confman_core::principal::Principal;
 use confman_core::proposal::Command;
 use confman_core::publish_request::RequestState;
 use confman_core::state::Change;
-use confman_testing::builders::{governance, initialise, making, proposal, settings, workflow};
-use heard::Heard;
+use confman_testing::builders::{governance, initialise, proposal, put_namespace_command, settings, workflow};
+use oracle::Oracle;
 
-use crate::judge::version_of;
+use crate::oracle::version_of;
 
 /// Every login, and who is behind it.
 const LOGINS: [(&str, &str); 5] = [
@@ -38,7 +38,7 @@ const LOGINS: [(&str, &str); 5] = [
 const ROBOT: &str = "robot";
 /// Who writes drafts and who asks, so that the model stays small: whoever matters does.
 const WRITERS: [usize; 3] = [1, 2, 4];
-const ASKERS: [usize; 3] = [0, 3, 4];
+const REQUESTERS: [usize; 3] = [0, 3, 4];
 /// Who publishes by hand: someone who asks, someone who does not, and the robot.
 const PUBLISHERS: [usize; 3] = [0, 2, 4];
 const FIRST_INDEX: u64 = 100;
@@ -49,13 +49,13 @@ const DEPTH: usize = 5;
 #[derive(Clone, Debug)]
 struct State {
     memory: MemoryState,
-    heard: Heard,
+    oracle: Oracle,
 }
 
 impl Hash for State {
     /// All that rules look at; not times, places in the log, the order of approvals, and by which login a person gave one.
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.heard.hash(state);
+        self.oracle.hash(state);
         for request in self.memory.requests() {
             let mut steps: Vec<_> = request.steps.iter().map(|step| (step.kind, &step.actor)).collect();
             steps.sort();
@@ -71,7 +71,7 @@ impl Hash for State {
 }
 
 /// The model, by how it publishes.
-struct Workflows {
+struct Model {
     publish: Option<PublishMode>,
     /// Every request is a change set that gives a second key the same value.
     is_set: bool,
@@ -85,8 +85,8 @@ fn id(request: usize) -> String {
     format!("pr-{}", FIRST_INDEX + request as u64)
 }
 
-impl Workflows {
-    fn begin(&self) -> MemoryState {
+impl Model {
+    fn bootstrap(&self) -> MemoryState {
         let mut memory = MemoryState::default();
         let mut first = initialise("c1", &["root"], workflow(1), None);
         if let Command::InitialiseCluster(command) = &mut first {
@@ -103,7 +103,7 @@ impl Workflows {
             }),
             ..governance(&[(Role::Publisher, &everyone)])
         };
-        let makes = making("root", "/payments", settings(governance));
+        let makes = put_namespace_command("root", "/payments", settings(governance));
         for (at, command) in [first, makes].into_iter().enumerate() {
             let at = LogPosition {
                 term: 1,
@@ -116,102 +116,102 @@ impl Workflows {
         memory
     }
 
-    fn first(&self) -> State {
+    fn initial_state(&self) -> State {
         State {
-            memory: self.begin(),
-            heard: Heard {
+            memory: self.bootstrap(),
+            oracle: Oracle {
                 is_set: self.is_set,
-                ..Heard::default()
+                ..Oracle::default()
             },
         }
     }
 
     /// What may be tried: everything, whoever may do it.
-    fn acts(&self, state: &State) -> Vec<Act> {
-        let mut acts = Vec::new();
+    fn actions(&self, state: &State) -> Vec<Action> {
+        let mut actions = Vec::new();
         // The first value is called 1 without loss.
-        let is_first = state.heard.draft.is_none() && state.heard.asked.is_empty();
+        let is_first = state.oracle.draft.is_none() && state.oracle.requests.is_empty();
         let values = if is_first { &[1][..] } else { &[1, 2] };
         for value in values.iter().copied() {
-            acts.extend(WRITERS.map(|login| Act::Draft { login, value }));
-            if state.heard.asked.len() < 2 {
+            actions.extend(WRITERS.map(|login| Action::Draft { login, value }));
+            if state.oracle.requests.len() < 2 {
                 for by_draft in [false, true] {
-                    acts.extend(ASKERS.map(|login| Act::Ask { login, value, by_draft }));
+                    actions.extend(REQUESTERS.map(|login| Action::Submit { login, value, by_draft }));
                 }
             }
         }
         // Of requests that nobody has asked for, too: commands may come in any order.
-        let digests = state.heard.asked.len().max(1);
+        let digests = state.oracle.requests.len().max(1);
         for request in 0..2 {
             for login in 0..LOGINS.len() {
-                let seen = (0..digests).filter(|seen| *seen == 0 || !state.heard.have_one_digest());
-                acts.extend(seen.map(|digest_of| Act::Approve {
+                let seen = (0..digests).filter(|seen| *seen == 0 || !state.oracle.digests_are_equal());
+                actions.extend(seen.map(|digest_of| Action::Approve {
                     login,
                     request,
                     digest_of,
                 }));
             }
-            acts.push(Act::Reject { login: 2, request });
+            actions.push(Action::Reject { login: 2, request });
             if self.publish.is_some() {
-                acts.extend(PUBLISHERS.map(|login| Act::Publish { login, request }));
+                actions.extend(PUBLISHERS.map(|login| Action::Publish { login, request }));
             }
-            acts.extend(ASKERS.map(|login| Act::Withdraw { login, request }));
+            actions.extend(REQUESTERS.map(|login| Action::Withdraw { login, request }));
         }
-        acts
+        actions
     }
 
     /// What `act` changes; nothing if it was refused.
-    fn changes(last: &State, act: Act) -> Vec<Change> {
+    fn changes(last: &State, action: Action) -> Vec<Change> {
         let at = LogPosition {
             term: 1,
-            index: FIRST_INDEX + last.heard.asked.len() as u64,
+            index: FIRST_INDEX + last.oracle.requests.len() as u64,
         };
-        let command = act.command(&last.heard);
+        let command = action.command(&last.oracle);
         let applied = apply(&last.memory, at, &proposal(command)).expect("memory is always readable");
         applied.result.map_or_else(|_| Vec::new(), |_| applied.changes)
     }
 
     /// The state after `act`, which made `changes`.
-    fn after(last: &State, act: Act, changes: Vec<Change>) -> State {
+    fn after(last: &State, action: Action, changes: Vec<Change>) -> State {
         let mut next = last.clone();
         let newest = changes.iter().find_map(version_of).cloned();
         let versions = changes.iter().filter_map(version_of).count();
         assert!(
-            [0, 1 + usize::from(last.heard.is_set)].contains(&versions),
+            [0, 1 + usize::from(last.oracle.is_set)].contains(&versions),
             "all keys or none"
         );
         next.memory.commit(changes);
-        next.heard.hear(act);
+        next.oracle.record(action);
         if let Some(newest) = newest {
-            assert!(act.may_publish(), "{act:?} has published");
+            assert!(action.may_publish(), "{action:?} has published");
             let is_of = |request: &usize| newest.request_id.as_ref().is_some_and(|of| of.as_str() == id(*request));
             let request = (0..2).find(is_of).expect("a version is of one of the requests");
-            next.heard.published(newest.number, request);
+            next.oracle.check_published(newest.number, request);
         }
         next
     }
 
     /// Goes every way of at most `depth` commands, shortest first. States that the rules cannot tell apart are looked at
     /// once. The last command is one that may publish: that no other does is seen before.
-    fn explore(&self, depth: usize) -> Explored {
-        let mut explored = Explored::default();
+    fn explore(&self, depth: usize) -> Exploration {
+        let mut exploration = Exploration::default();
         let mut seen = BTreeSet::new();
-        let mut frontier = vec![self.first()];
+        let mut frontier = vec![self.initial_state()];
         for left in (0..depth).rev() {
             let mut next = Vec::new();
             for state in &frontier {
-                let acts = self.acts(state).into_iter();
-                for act in acts.filter(|act| left > 0 || act.may_publish()) {
-                    explored.tried += 1;
-                    let changes = Self::changes(state, act);
+                let actions = self.actions(state).into_iter();
+                for action in actions.filter(|action| left > 0 || action.may_publish()) {
+                    exploration.tried += 1;
+                    let changes = Self::changes(state, action);
                     if changes.is_empty() || (left == 0 && !changes.iter().any(is_decision)) {
                         continue;
                     }
-                    let state = Self::after(state, act, changes);
+                    let state = Self::after(state, action, changes);
                     if seen.insert(fingerprint(&state)) {
-                        explored.look_at(&state);
-                        if !explored.wrong.is_empty() {
-                            return explored;
+                        exploration.record(&state);
+                        if !exploration.violations.is_empty() {
+                            return exploration;
                         }
                         next.push(state);
                     }
@@ -219,8 +219,8 @@ impl Workflows {
             }
             frontier = next;
         }
-        explored.states = seen.len();
-        explored
+        exploration.states = seen.len();
+        exploration
     }
 }
 
@@ -237,24 +237,24 @@ fn fingerprint(state: &State) -> u64 {
 
 /// What was come upon.
 #[derive(Debug, Default)]
-struct Explored {
+struct Exploration {
     states: usize,
     tried: usize,
-    wrong: BTreeSet<&'static str>,
+    violations: BTreeSet<&'static str>,
     published: usize,
-    published_for_a_robot: usize,
-    of_the_past: usize,
+    published_for_robot: usize,
+    superseded: usize,
 }
 
-impl Explored {
-    fn look_at(&mut self, state: &State) {
-        self.wrong.extend(state.heard.wrong);
-        let published = state.heard.live > 0;
+impl Exploration {
+    fn record(&mut self, state: &State) {
+        self.violations.extend(state.oracle.violation);
+        let published = state.oracle.live > 0;
         self.published += usize::from(published);
-        let by_robot = state.heard.asked.iter().all(|asked| asked.by_robot);
-        self.published_for_a_robot += usize::from(published && by_robot);
+        let by_robot = state.oracle.requests.iter().all(|asked| asked.by_robot);
+        self.published_for_robot += usize::from(published && by_robot);
         let mut requests = state.memory.requests();
-        self.of_the_past += usize::from(requests.any(|request| request.state == RequestState::Superseded));
+        self.superseded += usize::from(requests.any(|request| request.state == RequestState::Superseded));
     }
 }
 
@@ -268,27 +268,31 @@ fn depth() -> usize {
 }
 
 fn check(publish: Option<PublishMode>, is_set: bool) {
-    let explored = Workflows { publish, is_set }.explore(depth() - usize::from(is_set));
-    eprintln!("{explored:?}");
-    assert_eq!(explored.wrong, BTreeSet::new());
-    let reached = [explored.published, explored.published_for_a_robot, explored.of_the_past];
+    let exploration = Model { publish, is_set }.explore(depth() - usize::from(is_set));
+    eprintln!("{exploration:?}");
+    assert_eq!(exploration.violations, BTreeSet::new());
+    let reached = [
+        exploration.published,
+        exploration.published_for_robot,
+        exploration.superseded,
+    ];
     assert!(
         reached.iter().all(|count| *count > 0),
-        "the model is too small: {explored:?}"
+        "the model is too small: {exploration:?}"
     );
 }
 
 #[test]
-fn no_order_of_commands_publishes_what_too_few_have_seen() {
+fn no_command_order_publishes_without_enough_approvals() {
     check(None, false);
 }
 
 #[test]
-fn no_order_of_commands_publishes_by_hand_what_too_few_have_seen() {
+fn no_command_order_publishes_manually_without_enough_approvals() {
     check(Some(PublishMode::Manual), false);
 }
 
 #[test]
-fn no_order_of_commands_publishes_a_change_set_in_part_or_unseen() {
+fn no_command_order_publishes_partial_or_unapproved_change_set() {
     check(None, true);
 }

@@ -8,11 +8,13 @@ use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, RequestId, Timestam
 use confman_core::namespace::Governance;
 use confman_core::principal::{Actor, Principal, PrincipalKind};
 use confman_core::proposal::{Command, DeleteNamespace};
-use confman_testing::builders::{caller, governance, key, making, path, settings, spec, verdict, workflow, writing};
+use confman_testing::builders::{
+    caller, governance, key, path, put_entry_command, put_namespace_command, result_label, settings, spec, workflow,
+};
 use confman_testing::world::World;
 
 #[test]
-fn a_path_is_a_slash_and_segments() {
+fn path_syntax_is_validated() {
     let longest = "a".repeat(63);
     for good in [
         "/",
@@ -34,7 +36,7 @@ fn a_path_is_a_slash_and_segments() {
 }
 
 #[test]
-fn a_path_has_at_most_sixteen_segments_and_512_bytes() {
+fn path_is_limited_to_16_segments_and_512_bytes() {
     assert!(NamespacePath::parse(&"/a".repeat(16)).is_ok());
     assert!(NamespacePath::parse(&"/a".repeat(17)).is_err());
     let seven = format!("/{}", "a".repeat(63)).repeat(7);
@@ -45,7 +47,7 @@ fn a_path_has_at_most_sixteen_segments_and_512_bytes() {
 }
 
 #[test]
-fn keys_beyond_those_of_the_first_release_need_cluster_version_2() {
+fn extended_key_syntax_needs_cluster_version_2() {
     for old in ["a", "A", "_", "0", "LOG_LEVEL", "_x_", "a.b-c", &"K".repeat(63)] {
         assert_eq!((key(old).as_str(), key(old).cluster_version()), (old, 1));
     }
@@ -67,7 +69,7 @@ fn keys_beyond_those_of_the_first_release_need_cluster_version_2() {
 }
 
 #[test]
-fn the_error_of_a_bad_key_names_the_character() {
+fn invalid_key_error_names_character() {
     for (bad, reason) in [
         ("", "is empty"),
         (".", "is reserved"),
@@ -89,7 +91,7 @@ fn the_error_of_a_bad_key_names_the_character() {
 }
 
 #[test]
-fn ids_are_short_and_plain() {
+fn ids_are_limited_to_64_plain_characters() {
     let longest = "i".repeat(64);
     for good in ["a", "7f1d1f7e-0000-4000-8000-000000000001", "_", longest.as_str()] {
         assert!(
@@ -107,7 +109,7 @@ fn ids_are_short_and_plain() {
 }
 
 #[test]
-fn ancestors_are_every_path_above() {
+fn ancestors_are_listed_nearest_first() {
     let above = |text| {
         path(text)
             .ancestors()
@@ -120,7 +122,7 @@ fn ancestors_are_every_path_above() {
 }
 
 #[test]
-fn a_lineage_is_the_path_and_every_path_above() {
+fn lineage_lists_path_then_ancestors() {
     for (text, expected) in [
         ("/a/bc/d", &["/a/bc/d", "/a/bc", "/a", "/"][..]),
         ("/a", &["/a", "/"]),
@@ -131,7 +133,7 @@ fn a_lineage_is_the_path_and_every_path_above() {
 }
 
 #[test]
-fn an_actor_is_among_subjects_by_name_or_by_group_however_many_there_are() {
+fn is_among_matches_by_name_or_group() {
     let mut ada = Actor::new(Principal::user("ada"));
     ada.groups = [Principal::group("blue"), Principal::group("green")].into();
     let groups = (0..5).map(|number| Principal::group(&format!("group-{number}")));
@@ -150,7 +152,7 @@ fn an_actor_is_among_subjects_by_name_or_by_group_however_many_there_are() {
 }
 
 #[test]
-fn a_path_is_below_its_ancestors_only() {
+fn path_is_below_only_its_ancestors() {
     for (lower, upper, expected) in [
         ("/a", "/", true),
         ("/a/b", "/a", true),
@@ -167,7 +169,7 @@ fn a_path_is_below_its_ancestors_only() {
 }
 
 #[test]
-fn a_full_path_is_taken_apart_as_it_was_put_together() {
+fn split_last_reverses_join() {
     for (namespace, name) in [("/", "rate"), ("/a", "rate"), ("/a/b", "0")] {
         let full = path(&path(namespace).join(&key(name)));
         assert_eq!(full.split_last(), Some((path(namespace), name)));
@@ -177,7 +179,7 @@ fn a_full_path_is_taken_apart_as_it_was_put_together() {
 }
 
 #[test]
-fn names_from_outside_are_parsed_not_trusted() {
+fn deserialization_validates_identifiers() {
     assert!(serde_json::from_str::<NamespacePath>("\"/a/../b\"").is_err());
     assert!(serde_json::from_str::<ConfigKey>("\"a/b\"").is_err());
     assert!(serde_json::from_str::<Principal>("\"ada\"").is_err());
@@ -186,31 +188,35 @@ fn names_from_outside_are_parsed_not_trusted() {
 }
 
 #[test]
-fn a_full_path_never_names_a_key_and_a_namespace() {
+fn key_and_namespace_cannot_share_path() {
     let mut world = World::with_request(workflow(1));
     world.add_namespace("/payments/limit", governance(&[]));
     let taken = world.submit_spec("ada", "r2", spec("payments", "limit", "1"));
-    assert_eq!(verdict(&taken), "NameTaken", "a key where a namespace is");
+    assert_eq!(result_label(&taken), "NameTaken", "a key where a namespace is");
     let mut unreviewed = World::with_floor(confman_testing::builders::UNREVIEWED);
     unreviewed.add_namespace("/payments", governance(&[]));
-    let written = unreviewed.apply(writing("root", "/", "payments", "1"));
-    assert_eq!(verdict(&written), "NameTaken", "a direct write where a namespace is");
+    let written = unreviewed.apply(put_entry_command("root", "/", "payments", "1"));
+    assert_eq!(
+        result_label(&written),
+        "NameTaken",
+        "a direct write where a namespace is"
+    );
     world
         .declare("root", "/payments/rate", "rate", governance(&[]))
         .expect("no key is live there yet");
     assert_eq!(
-        verdict(&world.approve("bob", "r1")),
+        result_label(&world.approve("bob", "r1")),
         "NameTaken",
         "looked at again at the decision"
     );
     let mut published = World::with_request(workflow(1));
     published.approve("bob", "r1").expect("a publication");
     let declared = published.declare("root", "/payments/rate", "rate", governance(&[]));
-    assert_eq!(verdict(&declared), "NameTaken", "a namespace where a key is");
+    assert_eq!(result_label(&declared), "NameTaken", "a namespace where a key is");
 }
 
 #[test]
-fn what_somebody_may_not_read_is_not_named_to_them() {
+fn rejections_do_not_reveal_unreadable_namespaces() {
     let mut world = World::with_floor(confman_testing::builders::UNREVIEWED);
     let hidden = Governance {
         inherit: false,
@@ -220,10 +226,10 @@ fn what_somebody_may_not_read_is_not_named_to_them() {
         ("/payments", governance(&[(Role::Admin, &["ann"])])),
         ("/payments/secret", hidden),
     ] {
-        let made = world.apply(making("root", at, settings(governance)));
+        let made = world.apply(put_namespace_command("root", at, settings(governance)));
         made.expect("a new namespace");
     }
-    let taken = world.apply(writing("ann", "/payments", "secret", "1"));
+    let taken = world.apply(put_entry_command("ann", "/payments", "secret", "1"));
     let taken = taken.expect_err("the name is taken").to_string();
     assert!(taken.starts_with("the name /payments/secret is taken;"), "{taken}");
     let mut removed = |name: &str| {
@@ -241,7 +247,7 @@ fn what_somebody_may_not_read_is_not_named_to_them() {
 }
 
 #[test]
-fn subjects_are_read_and_written_alike() {
+fn subjects_round_trip_through_text() {
     let longest = format!("user:{}", "n".repeat(256));
     let good = [
         ("user:ada", PrincipalKind::User, "kubernetes", "ada"),
@@ -292,7 +298,7 @@ fn subjects_are_read_and_written_alike() {
 }
 
 #[test]
-fn no_two_principals_share_a_text() {
+fn distinct_principals_have_distinct_text() {
     let slash = Principal::user("oidc/ada");
     assert_ne!(slash, Principal::parse("user:oidc/ada").expect("a subject"));
     assert_eq!(slash.to_string(), "user:kubernetes/oidc/ada");
@@ -319,7 +325,7 @@ fn only_named_people_are_human() {
     }
     assert!(!Principal::api_key("reader").is_human());
     assert!(!Principal::group("staff").is_human());
-    assert!(!Principal::courier().is_human());
+    assert!(!Principal::operator().is_human());
     assert_eq!(
         login("system:serviceaccount:apps:web").to_string(),
         "serviceaccount:apps/web"
@@ -327,7 +333,7 @@ fn only_named_people_are_human() {
 }
 
 #[test]
-fn times_are_read_in_any_zone_and_written_in_utc_with_milliseconds() {
+fn timestamps_normalize_to_utc_milliseconds() {
     for (given, written) in [
         ("2026-01-31T12:00:00Z", "2026-01-31T12:00:00.000Z"),
         ("2026-01-31T13:00:00.5+01:00", "2026-01-31T12:00:00.500Z"),
@@ -343,7 +349,7 @@ fn times_are_read_in_any_zone_and_written_in_utc_with_milliseconds() {
 }
 
 #[test]
-fn digests_are_read_and_written_alike() {
+fn digests_round_trip_through_text() {
     let text = format!("sha256:{}", "0123456789abcdef".repeat(4));
     assert_eq!(Digest::parse(&text).expect("a digest").to_string(), text);
     let hex = &text[7..];

@@ -8,7 +8,7 @@ use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, RecordDelivery};
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, DeliveryResult, WebhookEvent, WebhookTarget};
-use confman_testing::builders::{UNREVIEWED, governance, making, path, settings, webhook_target};
+use confman_testing::builders::{UNREVIEWED, governance, path, put_namespace_command, settings, webhook_target};
 use confman_testing::world::World;
 
 const REFUSED: DeliveryResult = DeliveryResult::Refused {
@@ -28,11 +28,13 @@ fn world() -> World {
         webhooks: vec![target],
         ..settings(governance(&[(Role::Publisher, &["bob"])]))
     };
-    world.apply(making("root", "/payments", settings)).expect("a namespace");
+    world
+        .apply(put_namespace_command("root", "/payments", settings))
+        .expect("a namespace");
     world
 }
 
-fn due(world: &World) -> Vec<Delivery> {
+fn queued_deliveries(world: &World) -> Vec<Delivery> {
     world.state.deliveries().cloned().collect()
 }
 
@@ -49,22 +51,25 @@ fn record(world: &mut World, delivery: &Delivery, attempt: u32, result: Delivery
 }
 
 #[test]
-fn each_publish_waits_for_its_target_once() {
+fn each_publish_queues_one_delivery() {
     let mut world = world();
-    assert_eq!(due(&world), []);
+    assert_eq!(queued_deliveries(&world), []);
     world.put("bob", "1").expect("a write");
     world.put("bob", "1").expect("the same again");
-    assert_eq!(due(&world).len(), 1);
+    assert_eq!(queued_deliveries(&world).len(), 1);
     world.put("bob", "2").expect("a write");
-    let ids: BTreeSet<String> = due(&world).into_iter().map(|delivery| delivery.id).collect();
+    let ids: BTreeSet<String> = queued_deliveries(&world)
+        .into_iter()
+        .map(|delivery| delivery.id)
+        .collect();
     assert_eq!(ids.len(), 2);
 }
 
 #[test]
-fn an_attempt_that_is_recorded_twice_counts_once() {
+fn duplicate_attempt_counts_once() {
     let mut world = world();
     world.put("bob", "1").expect("a write");
-    let delivery = due(&world).remove(0);
+    let delivery = queued_deliveries(&world).remove(0);
     assert!(record(&mut world, &delivery, 0, REFUSED));
     assert!(!record(&mut world, &delivery, 0, REFUSED), "the same attempt");
     assert!(
@@ -75,9 +80,9 @@ fn an_attempt_that_is_recorded_twice_counts_once() {
         !record(&mut world, &delivery, 2, DELIVERED),
         "an attempt that was not yet made"
     );
-    assert_eq!(due(&world)[0].attempts, 1);
+    assert_eq!(queued_deliveries(&world)[0].attempts, 1);
     assert!(record(&mut world, &delivery, 1, DELIVERED));
-    assert_eq!(due(&world), [], "what is delivered waits no more");
+    assert_eq!(queued_deliveries(&world), [], "what is delivered waits no more");
     assert!(!record(&mut world, &delivery, 1, DELIVERED));
     let health = world.state.target_health(&path("/payments"), "hook");
     let health = health.expect("memory is always readable").expect("there were attempts");
@@ -85,11 +90,11 @@ fn an_attempt_that_is_recorded_twice_counts_once() {
 }
 
 #[test]
-fn attempts_leave_no_event() {
+fn delivery_attempts_are_not_audited() {
     let mut world = world();
     world.put("bob", "1").expect("a write");
-    let delivery = due(&world).remove(0);
-    let before = world.head().count;
+    let delivery = queued_deliveries(&world).remove(0);
+    let before = world.audit_head().count;
     record(&mut world, &delivery, 0, REFUSED);
-    assert_eq!(world.head().count, before);
+    assert_eq!(world.audit_head().count, before);
 }

@@ -3,20 +3,21 @@
 use confman_core::access::{Action, Role, allows};
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
 use confman_core::digest::Digest;
-use confman_core::namespace::{ConfigNamespace, Governance, may};
+use confman_core::namespace::{ConfigNamespace, Governance, is_authorized};
 use confman_core::outcome::Rejection;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, IssueApiKey, Precondition, PutDraft, PutSchema};
 use confman_core::publish_request::Decision;
 use confman_core::state::Change;
 use confman_testing::builders::{
-    UNREVIEWED, caller, governance, key, making, path, seconds, settings, spec, subject, user, value, verdict, writing,
+    UNREVIEWED, caller, governance, key, path, put_entry_command, put_namespace_command, result_label, seconds,
+    settings, spec, subject, user, value,
 };
 use confman_testing::world::World;
 
 /// Where a role is held, seen from the namespace in question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Place {
+enum GrantLocation {
     /// There.
     Own,
     /// In its parent, which it inherits from.
@@ -24,14 +25,20 @@ enum Place {
     /// In its parent, which it does not inherit from.
     ParentCut,
     /// In `/`, which it inherits from by way of its parent.
-    Top,
+    Root,
     /// In `/`, which it does not inherit from.
-    TopCut,
+    RootCut,
 }
 
-const PLACES: [Place; 5] = [Place::Own, Place::Parent, Place::ParentCut, Place::Top, Place::TopCut];
+const LOCATIONS: [GrantLocation; 5] = [
+    GrantLocation::Own,
+    GrantLocation::Parent,
+    GrantLocation::ParentCut,
+    GrantLocation::Root,
+    GrantLocation::RootCut,
+];
 
-/// Which of viewer, editor, publisher and admin may, by the place where the role is held, in the order of [`PLACES`].
+/// Which of viewer, editor, publisher and admin may, by the place where the role is held, in the order of [`LOCATIONS`].
 #[rustfmt::skip]
 const TABLE: [(Action, [&str; 5]); 9] = [
     (Action::ReadPublished,   ["VEPA", "VEPA", "----", "VEPA", "---A"]),
@@ -68,15 +75,15 @@ const LETTERS: [(Role, &str); 4] = [
 ];
 
 /// Letters of the roles for which `holds`, a dash for the others.
-fn letters(holds: impl Fn(Role) -> bool) -> String {
+fn letters(is_allowed: impl Fn(Role) -> bool) -> String {
     LETTERS
         .iter()
-        .map(|(role, letter)| if holds(*role) { letter } else { "-" })
+        .map(|(role, letter)| if is_allowed(*role) { letter } else { "-" })
         .collect()
 }
 
 /// What `/a/b` asks of a world in which nobody yet has the role under test: ada edits, bob publishes.
-fn own(inherit: bool) -> Governance {
+fn base_governance(inherit: bool) -> Governance {
     Governance {
         inherit,
         ..governance(&[(Role::Editor, &["ada"]), (Role::Publisher, &["bob"])])
@@ -92,20 +99,20 @@ fn assign(world: &mut World, at: &str, role: Role, holder: &str) {
 }
 
 /// `/`, `/a` and `/a/b`, where `holder` has `role` at `place`, and ada's request r1 in `/a/b` is pending.
-fn world(place: Place, role: Role, holder: &str) -> World {
+fn world(location: GrantLocation, role: Role, holder: &str) -> World {
     let mut world = World::with_floor(UNREVIEWED);
-    let inherits = match place {
-        Place::Own | Place::Parent | Place::Top => true,
-        Place::ParentCut | Place::TopCut => false,
+    let inherits = match location {
+        GrantLocation::Own | GrantLocation::Parent | GrantLocation::Root => true,
+        GrantLocation::ParentCut | GrantLocation::RootCut => false,
     };
     world.add_namespace("/a", governance(&[]));
-    world.add_namespace("/a/b", own(inherits));
-    let holding = match place {
-        Place::Own => "/a/b",
-        Place::Parent | Place::ParentCut => "/a",
-        Place::Top | Place::TopCut => "/",
+    world.add_namespace("/a/b", base_governance(inherits));
+    let granted_at = match location {
+        GrantLocation::Own => "/a/b",
+        GrantLocation::Parent | GrantLocation::ParentCut => "/a",
+        GrantLocation::Root | GrantLocation::RootCut => "/",
     };
-    assign(&mut world, holding, role, holder);
+    assign(&mut world, granted_at, role, holder);
     world
         .submit_spec("ada", "r1", spec("b", "rate", "1"))
         .expect("a submission");
@@ -121,60 +128,60 @@ fn lineage(world: &World) -> Vec<ConfigNamespace> {
 }
 
 #[test]
-fn the_table_names_every_action() {
+fn table_covers_every_action_and_role() {
     let named: Vec<Action> = TABLE.iter().map(|(action, _)| *action).collect();
     assert_eq!(named, Action::ALL);
     assert_eq!(LETTERS.map(|(role, _)| role), Role::ALL);
 }
 
 #[test]
-fn each_role_may_do_what_the_table_says() {
+fn role_permissions_match_table() {
     for (action, expected) in TABLE {
         assert_eq!(letters(|role| allows(role, action)), expected[0], "{action}");
     }
 }
 
 #[test]
-fn a_role_is_held_where_the_table_says() {
-    for (at, place) in PLACES.into_iter().enumerate() {
+fn role_inheritance_matches_table() {
+    for (at, location) in LOCATIONS.into_iter().enumerate() {
         for holder in ["zoe", "group:staff", "serviceaccount:ci/bot", "key:reader"] {
             let mut actor = Actor::new(subject(holder));
             if holder == "group:staff" {
                 actor = Actor::new(Principal::user("zoe"));
                 actor.groups.insert(subject(holder));
             }
-            let lineages = Role::ALL.map(|role| lineage(&world(place, role, holder)));
+            let lineages = Role::ALL.map(|role| lineage(&world(location, role, holder)));
             for (action, expected) in TABLE {
-                let holds = |role: Role| may(&lineages[role as usize], &actor, action);
-                assert_eq!(letters(holds), expected[at], "{action} by {holder}, {place:?}");
+                let is_allowed = |role: Role| is_authorized(&lineages[role as usize], &actor, action);
+                assert_eq!(letters(is_allowed), expected[at], "{action} by {holder}, {location:?}");
             }
         }
     }
 }
 
 #[test]
-fn roles_add_up_and_the_strongest_counts() {
-    let mut world = world(Place::Own, Role::Viewer, "zoe");
+fn strongest_of_several_roles_applies() {
+    let mut world = world(GrantLocation::Own, Role::Viewer, "zoe");
     let zoe = Actor::new(Principal::user("zoe"));
-    assert!(!may(&lineage(&world), &zoe, Action::Review));
+    assert!(!is_authorized(&lineage(&world), &zoe, Action::Review));
     assign(&mut world, "/a", Role::Publisher, "zoe");
     assert!(
-        may(&lineage(&world), &zoe, Action::Review),
+        is_authorized(&lineage(&world), &zoe, Action::Review),
         "a weaker role below takes nothing away"
     );
     assert!(
-        !may(&lineage(&world), &zoe, Action::Govern),
+        !is_authorized(&lineage(&world), &zoe, Action::Govern),
         "two roles are no stronger one"
     );
 }
 
 #[test]
-fn who_holds_nothing_may_do_nothing() {
-    let world = world(Place::Own, Role::Admin, "zoe");
+fn subject_without_role_is_denied_everything() {
+    let world = world(GrantLocation::Own, Role::Admin, "zoe");
     for stranger in ["yan", "Zoe", "zoe ", "group:zoe", "user:oidc/zoe", "key:zoe"] {
         let actor = Actor::new(Principal::parse(stranger).unwrap_or_else(|_| Principal::user(stranger)));
         for action in Action::ALL {
-            assert!(!may(&lineage(&world), &actor, action), "{stranger}: {action}");
+            assert!(!is_authorized(&lineage(&world), &actor, action), "{stranger}: {action}");
         }
     }
 }
@@ -191,7 +198,7 @@ fn over_http_command(name: &str, command: &str) -> Command {
             expected: Precondition::Any,
             verdict: None,
         }),
-        "make below" => making(name, "/a/b/d", settings(governance(&[]))),
+        "make below" => put_namespace_command(name, "/a/b/d", settings(governance(&[]))),
         "store schema" => Command::PutSchema(PutSchema {
             actor,
             path: path("/a/b"),
@@ -225,7 +232,7 @@ fn attempt(world: &mut World, name: &str, command: &str) -> String {
         "approve" => world.review(name, "r1", Decision::Approve),
         "reject" => world.review(name, "r1", Decision::Reject),
         "write" => {
-            let mut command = writing(name, "/a/b", "other", "3");
+            let mut command = put_entry_command(name, "/a/b", "other", "3");
             if let Command::PutEntry(put) = &mut command {
                 put.actor.groups = user(name).actor().groups;
             }
@@ -248,34 +255,34 @@ fn attempt(world: &mut World, name: &str, command: &str) -> String {
             (&user(name).actor().principal.name, &path("/a/b"))
         );
     }
-    verdict(&result)
+    result_label(&result)
 }
 
 #[test]
-fn each_role_can_do_with_commands_what_the_table_says() {
+fn command_permissions_match_table() {
     for (command, expected) in COMMANDS {
-        for (at, place) in PLACES.into_iter().enumerate() {
+        for (at, location) in LOCATIONS.into_iter().enumerate() {
             for (holder, name) in [("zoe", "zoe"), ("group:staff", "zoe+staff")] {
-                let outcome = |role| match attempt(&mut world(place, role, holder), name, command).as_str() {
+                let outcome = |role| match attempt(&mut world(location, role, holder), name, command).as_str() {
                     "ok" => true,
                     "Forbidden" => false,
-                    other => unreachable!("{command} by {role} {name}, {place:?}: {other}"),
+                    other => unreachable!("{command} by {role} {name}, {location:?}: {other}"),
                 };
-                assert_eq!(letters(outcome), expected[at], "{command} by {name}, {place:?}");
+                assert_eq!(letters(outcome), expected[at], "{command} by {name}, {location:?}");
             }
         }
     }
 }
 
 #[test]
-fn a_requester_takes_back_what_they_asked_for_and_no_role_lets_another() {
+fn only_requester_may_withdraw_regardless_of_role() {
     for role in Role::ALL {
-        let mut world = world(Place::Own, role, "zoe");
-        assert_eq!(verdict(&world.withdraw("zoe", "r1")), "InvalidStamp", "{role}");
+        let mut world = world(GrantLocation::Own, role, "zoe");
+        assert_eq!(result_label(&world.withdraw("zoe", "r1")), "InvalidStamp", "{role}");
     }
-    let mut world = world(Place::Own, Role::Viewer, "zoe");
+    let mut world = world(GrantLocation::Own, Role::Viewer, "zoe");
     let mut without_ada = stored(&world, "/a/b");
     without_ada.settings.governance.roles.remove(&Role::Editor);
     world.state.commit(vec![Change::PutNamespace(Box::new(without_ada))]);
-    assert_eq!(verdict(&world.withdraw("ada", "r1")), "ok", "also without a role");
+    assert_eq!(result_label(&world.withdraw("ada", "r1")), "ok", "also without a role");
 }

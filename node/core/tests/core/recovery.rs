@@ -8,15 +8,17 @@ use confman_core::proposal::{Command, CompareReplicas, RaiseClusterVersion, Reco
 use confman_core::publish_request::RequestState;
 use confman_core::stamp::GovernanceStatement;
 use confman_core::state::StateView as _;
-use confman_testing::builders::{KEY, KEY_DAYS, cluster_id, governance, seconds, sign, stamp_key, verdict, workflow};
+use confman_testing::builders::{
+    KEY, KEY_DAYS, cluster_id, governance, result_label, seconds, sign, stamp_key, workflow,
+};
 use confman_testing::world::World;
 
 fn recovery(world: &World, id: &str) -> Command {
-    keeping(id, world.position().index - 1, RecoveryCause::Backup)
+    recovery_at(id, world.next_position().index - 1, RecoveryCause::Backup)
 }
 
 /// A recovery as the cluster `id` that keeps the log up to `kept_index`.
-fn keeping(id: &str, kept_index: u64, cause: RecoveryCause) -> Command {
+fn recovery_at(id: &str, kept_index: u64, cause: RecoveryCause) -> Command {
     Command::RecoverCluster(RecoverCluster {
         cluster_id: cluster_id(id),
         kept_index,
@@ -26,14 +28,14 @@ fn keeping(id: &str, kept_index: u64, cause: RecoveryCause) -> Command {
 }
 
 #[test]
-fn a_recovered_cluster_has_a_new_identity_and_no_open_request() {
+fn recovery_changes_id_and_withdraws_open_requests() {
     let mut world = World::with_payments(workflow(1));
     for id in ["published", "open"] {
         world.submit("ada", id, id).expect("a request");
     }
     world.approve("bob", "published").expect("an approval publishes");
     let command = recovery(&world, "c2");
-    let kept = world.position().index - 1;
+    let kept = world.next_position().index - 1;
     let outcome = world.apply(command).expect("a recovery");
     assert_eq!(
         outcome,
@@ -52,11 +54,14 @@ fn a_recovered_cluster_has_a_new_identity_and_no_open_request() {
     let state = |id| world.request(id).map(|request| request.state);
     assert_eq!(state("published"), Some(RequestState::Published));
     assert_eq!(state("open"), Some(RequestState::Withdrawn));
-    assert!(world.live("/payments", "rate").is_some(), "what was published stays");
+    assert!(
+        world.live_version("/payments", "rate").is_some(),
+        "what was published stays"
+    );
 }
 
 #[test]
-fn of_the_stamps_for_the_lost_cluster_only_the_one_in_force_counts() {
+fn recovery_invalidates_old_stamps_except_current_one() {
     let mut world = World::new();
     let declaration = |world: &mut World, at: i64, admins: &[&str]| {
         world.now = seconds(at);
@@ -70,26 +75,26 @@ fn of_the_stamps_for_the_lost_cluster_only_the_one_in_force_counts() {
     let command = recovery(&world, "c2");
     world.apply(command).expect("a recovery");
     for (old, expected) in [(first, "InvalidStamp"), (never_sent, "InvalidStamp"), (second, "ok")] {
-        assert_eq!(verdict(&world.apply(Command::DeclareNamespace(old))), expected);
+        assert_eq!(result_label(&world.apply(Command::DeclareNamespace(old))), expected);
     }
-    let mut anew = declaration(&mut world, 4, &[]);
+    let mut restamped = declaration(&mut world, 4, &[]);
     let statement = GovernanceStatement {
         cluster_id: cluster_id("c2"),
-        ..anew.governance.statement
+        ..restamped.governance.statement
     };
-    anew.governance = sign(statement, KEY);
-    assert_eq!(verdict(&world.apply(Command::DeclareNamespace(anew))), "ok");
+    restamped.governance = sign(statement, KEY);
+    assert_eq!(result_label(&world.apply(Command::DeclareNamespace(restamped))), "ok");
 }
 
 #[test]
-fn a_recovered_cluster_believes_the_stamp_keys_that_it_is_given() {
+fn recovered_cluster_trusts_given_stamp_keys() {
     let mut world = World::new();
     world.now = seconds(1);
     let other = stamp_key("elsewhere", seconds(3600));
     world
         .apply(Command::RecoverCluster(RecoverCluster {
             cluster_id: cluster_id("c2"),
-            kept_index: world.position().index - 1,
+            kept_index: world.next_position().index - 1,
             cause: RecoveryCause::Backup,
             stamp_keys: vec![stamp_key(KEY, seconds(KEY_DAYS * 24 * 3600)), other.clone()],
         }))
@@ -103,7 +108,7 @@ fn a_recovered_cluster_believes_the_stamp_keys_that_it_is_given() {
 }
 
 #[test]
-fn the_new_cluster_needs_an_id_of_its_own_and_keeps_only_what_was_before() {
+fn recovery_rejects_same_id_and_future_index() {
     let mut world = World::with_payments(workflow(1));
     let field = |refused: Result<Outcome, Rejection>| match refused {
         Err(Rejection::InvalidField { field, .. }) => field,
@@ -111,18 +116,18 @@ fn the_new_cluster_needs_an_id_of_its_own_and_keeps_only_what_was_before() {
     };
     let same = recovery(&world, "c1");
     assert_eq!(field(world.apply(same)), "clusterId");
-    let later = keeping("c2", world.position().index, RecoveryCause::Volume);
+    let later = recovery_at("c2", world.next_position().index, RecoveryCause::Volume);
     assert_eq!(field(world.apply(later)), "keptIndex");
     let mut empty = World::empty();
-    let command = keeping("c2", 0, RecoveryCause::Volume);
+    let command = recovery_at("c2", 0, RecoveryCause::Volume);
     assert_eq!(empty.apply(command), Err(Rejection::ClusterNotInitialised));
 }
 
 #[test]
-fn only_what_lies_between_the_kept_entries_and_the_recovery_is_lost() {
+fn only_indexes_between_kept_and_recovery_are_lost() {
     let mut world = World::with_payments(workflow(1));
-    let command = keeping("c2", 1, RecoveryCause::Volume);
-    let at = world.position().index;
+    let command = recovery_at("c2", 1, RecoveryCause::Volume);
+    let at = world.next_position().index;
     world.apply(command).expect("a recovery");
     let cluster = world.cluster();
     assert!(!cluster.has_lost(1));
@@ -132,7 +137,7 @@ fn only_what_lies_between_the_kept_entries_and_the_recovery_is_lost() {
 }
 
 #[test]
-fn a_comparison_changes_nothing_and_leaves_no_event() {
+fn replica_comparison_changes_nothing() {
     let mut world = World::with_payments(workflow(1));
     let applied = world.propose(Command::CompareReplicas(CompareReplicas::default()));
     assert_eq!(applied.result, Ok(Outcome::ReplicasCompared));
@@ -140,7 +145,7 @@ fn a_comparison_changes_nothing_and_leaves_no_event() {
 }
 
 #[test]
-fn a_cluster_version_only_grows_and_a_recovered_cluster_keeps_it() {
+fn cluster_version_never_decreases_and_survives_recovery() {
     let mut world = World::with_payments(workflow(1));
     let mut raise = |to| {
         let applied = world.propose(Command::RaiseClusterVersion(RaiseClusterVersion { to }));

@@ -4,7 +4,7 @@ use confman_core::outcome::Rejection;
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use confman_core::reviewers::{approvals, eligible_subjects, waits_for};
 use confman_testing::acts::{PEOPLE, any_history};
-use confman_testing::builders::{KEY, path, reviewing, sign, spec, user, workflow};
+use confman_testing::builders::{KEY, path, sign, spec, stamped_review_command, user, workflow};
 use confman_testing::history::play;
 use confman_testing::world::{World, lineage};
 use proptest::prelude::*;
@@ -21,7 +21,7 @@ fn would_be_counted(world: &World, request: &PublishRequest, name: &str) -> bool
     let id = request.id.as_str();
     let statement = world.review_statement(name, id, Decision::Approve);
     let mut tried = world.clone();
-    let applied = tried.propose(reviewing(id, sign(statement, KEY)));
+    let applied = tried.propose(stamped_review_command(id, sign(statement, KEY)));
     !applied.changes.is_empty() || matches!(applied.result, Err(Rejection::FinalKey { .. }))
 }
 
@@ -36,7 +36,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_request_waits_for_exactly_those_whose_approval_would_be_counted(history in any_history()) {
+    fn waits_for_matches_approvals_that_would_count(history in any_history()) {
         let world = play(&history);
         let open = world.state.requests().filter(|request| request.state == RequestState::PendingReview);
         for request in open.filter(|request| request.object.is_some()) {
@@ -49,7 +49,7 @@ proptest! {
 }
 
 #[test]
-fn those_who_may_review_are_listed_without_machines_and_contributors() {
+fn eligible_subjects_exclude_machines_and_contributors() {
     let mut world = World::with_request(workflow(2));
     assert_eq!(
         eligible(&world, "r1"),
@@ -79,7 +79,7 @@ fn those_who_may_review_are_listed_without_machines_and_contributors() {
 }
 
 #[test]
-fn nothing_waits_for_who_has_approved_or_asked() {
+fn request_does_not_wait_for_approver_or_requester() {
     let mut world = World::with_request(workflow(2));
     world.approve("bob", "r1").expect("bob is publisher");
     let request = world.request("r1").expect("a request");

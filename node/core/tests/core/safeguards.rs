@@ -4,7 +4,7 @@ use confman_core::namespace::NamespaceSettings;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, DeclareNamespace, FailedRollout, RaiseClusterVersion, UndoRollout};
 use confman_core::safeguards::{GOVERNED_SAFEGUARDS, SAFEGUARDS_LABEL, Safeguards};
-use confman_testing::builders::{path, settings, spec, verdict};
+use confman_testing::builders::{path, result_label, settings, spec};
 use confman_testing::world::World;
 use serde_json::{Value, json};
 
@@ -28,7 +28,7 @@ fn checks() -> Value {
     json!({"errors": {"query": "x".repeat(1000), "threshold": {"max": 1}}})
 }
 
-fn with(safeguards: Option<&Value>) -> NamespaceSettings {
+fn settings_with(safeguards: Option<&Value>) -> NamespaceSettings {
     let label = safeguards.map(|json| (SAFEGUARDS_LABEL.to_owned(), json.to_string()));
     NamespaceSettings {
         labels: label.into_iter().collect(),
@@ -37,7 +37,7 @@ fn with(safeguards: Option<&Value>) -> NamespaceSettings {
 }
 
 fn declaration(world: &World, by: &str, safeguards: Option<&Value>) -> DeclareNamespace {
-    world.declaration_of(by, "/payments", "payments", with(safeguards))
+    world.declaration_with_settings(by, "/payments", "payments", settings_with(safeguards))
 }
 
 fn in_force(world: &World) -> Safeguards {
@@ -45,13 +45,13 @@ fn in_force(world: &World) -> Safeguards {
 }
 
 #[test]
-fn an_admin_adds_a_check_at_once_and_removes_it_only_with_approval() {
+fn adding_check_is_immediate_but_removal_needs_approval() {
     let mut world = world();
     let (plain, checked) = (stages(&json!({})), stages(&checks()));
     let declare = |world: &mut World, by, safeguards| world.apply_declaration(&declaration(world, by, safeguards));
-    assert_eq!(verdict(&declare(&mut world, "root", Some(&plain))), "ok");
+    assert_eq!(result_label(&declare(&mut world, "root", Some(&plain))), "ok");
     for safeguards in [Some(&checked), None] {
-        assert_eq!(verdict(&declare(&mut world, "bob", safeguards)), "Forbidden");
+        assert_eq!(result_label(&declare(&mut world, "bob", safeguards)), "Forbidden");
     }
     let added = declare(&mut world, "ann", Some(&checked));
     assert!(matches!(added, Ok(Outcome::NamespaceDeclared { .. })), "{added:?}");
@@ -66,16 +66,16 @@ fn an_admin_adds_a_check_at_once_and_removes_it_only_with_approval() {
 }
 
 #[test]
-fn a_stored_stamp_records_plain_stages_once_and_changes_nothing_else() {
+fn existing_stamp_may_only_record_plain_stages_once() {
     let mut world = world();
     let stored = declaration(&world, "root", None);
     world.apply_declaration(&stored).expect("it is declared");
     let mut again = |safeguards: Option<&Value>| {
         let command = DeclareNamespace {
-            settings: with(safeguards),
+            settings: settings_with(safeguards),
             ..stored.clone()
         };
-        verdict(&world.apply_declaration(&command))
+        result_label(&world.apply_declaration(&command))
     };
     assert_eq!(again(Some(&stages(&checks()))), "InvalidStamp");
     assert_eq!(again(Some(&json!({"watch": {"health": {}}}))), "InvalidStamp");
@@ -85,7 +85,7 @@ fn a_stored_stamp_records_plain_stages_once_and_changes_nothing_else() {
 }
 
 #[test]
-fn a_watch_lets_the_operator_undo_without_reading_values() {
+fn watch_allows_operator_undo_without_viewer_role() {
     for (watch, expected) in [(json!({"watch": {"health": {}}}), "ok"), (json!({}), "UndoUnavailable")] {
         let mut world = world();
         let declared = declaration(&world, "root", Some(&watch));
@@ -104,12 +104,12 @@ fn a_watch_lets_the_operator_undo_without_reading_values() {
             },
             verdict: None,
         };
-        assert_eq!(verdict(&world.apply(Command::UndoRollout(undo))), expected);
+        assert_eq!(result_label(&world.apply(Command::UndoRollout(undo))), expected);
     }
 }
 
 #[test]
-fn before_cluster_version_3_the_label_is_like_any_other() {
+fn safeguards_label_is_ungoverned_before_version_3() {
     let mut world = World::new();
     for safeguards in [Some(&stages(&json!({}))), Some(&json!(1)), None] {
         let declared = world.apply_declaration(&declaration(&world, "root", safeguards));

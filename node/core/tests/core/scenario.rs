@@ -16,7 +16,7 @@ mod step;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use confman_core::apply::Applied;
+use confman_core::apply::Transition;
 use confman_core::audit;
 use confman_core::digest::Digest;
 use confman_core::idempotency::Idempotency;
@@ -28,12 +28,12 @@ use step::Step;
 
 /// Runs the scenario `text` of the file `name`; the first result that is another than the one written is an error.
 pub(crate) fn run(name: &str, text: &str) -> Result<(), String> {
-    played(name, text).map(|_| ())
+    run_to_world(name, text).map(|_| ())
 }
 
 /// The same, with the world that it ends in.
-pub(crate) fn played(name: &str, text: &str) -> Result<World, String> {
-    let mut play = Play {
+pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
+    let mut runner = ScenarioRunner {
         world: World::empty(),
         names: BTreeMap::new(),
     };
@@ -43,35 +43,35 @@ pub(crate) fn played(name: &str, text: &str) -> Result<World, String> {
     while let Some((number, line)) = lines.next() {
         let (_, expected) = lines.next().expect("every line has its result");
         let expected = expected.strip_prefix("=>").expect("a result begins with =>").trim();
-        let result = play.result_of(line);
+        let result = runner.execute_line(line);
         if result.trim_end() != expected {
             return Err(format!("{name}:{}: {line}\n  => {result}, not {expected}", number + 1));
         }
         checked += 1;
     }
     assert!(checked > 0, "{name} says something");
-    audit::verify(play.world.state.audit(), &play.world.head())
+    audit::verify(runner.world.state.audit(), &runner.world.audit_head())
         .map_err(|error| format!("{name}: the trail does not hold: {error:?}"))?;
-    Ok(play.world)
+    Ok(runner.world)
 }
 
 /// A scenario being played.
-struct Play {
+struct ScenarioRunner {
     world: World,
     /// Id by the name that the scenario gives to a request.
     names: BTreeMap<String, String>,
 }
 
-impl Play {
+impl ScenarioRunner {
     /// What comes of one line.
-    fn result_of(&mut self, line: &str) -> String {
+    fn execute_line(&mut self, line: &str) -> String {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {
             ["at", time, who, verb, target, options @ ..] => {
                 self.world.now = seconds(time.parse().expect("a number of seconds"));
-                self.act(who, verb, target, options)
+                self.execute_action(who, verb, target, options)
             }
-            look => seen(&self.world, look, |name| self.id(name)),
+            query => execute_query(&self.world, query, |name| self.id(name)),
         }
     }
 
@@ -80,12 +80,12 @@ impl Play {
         self.names.get(name).cloned().unwrap_or_else(|| name.to_owned())
     }
 
-    fn act(&mut self, who: &str, verb: &str, target: &str, options: &[&str]) -> String {
+    fn execute_action(&mut self, who: &str, verb: &str, target: &str, options: &[&str]) -> String {
         let target = self.id(target);
-        let (about_the_call, options): (Vec<&str>, Vec<&str>) = options
+        let (request_options, options): (Vec<&str>, Vec<&str>) = options
             .iter()
             .partition(|option| option.starts_with("called=") || option.starts_with("repeat="));
-        let of_call = |name: &str| about_the_call.iter().find_map(|option| option.strip_prefix(name));
+        let request_option = |name: &str| request_options.iter().find_map(|option| option.strip_prefix(name));
         let options: Vec<String> = options
             .into_iter()
             .map(|option| match option.split_once('=') {
@@ -94,20 +94,20 @@ impl Play {
             })
             .collect();
         let options: Vec<&str> = options.iter().map(String::as_str).collect();
-        let idempotency = of_call("repeat=").map(|name| Idempotency {
+        let idempotency = request_option("repeat=").map(|name| Idempotency {
             key: Digest::of(format!("{who} {name}").as_bytes()),
             fingerprint: Digest::of(format!("{who} {verb} {target} {options:?}").as_bytes()),
         });
         let command = Step::new(who, &target, &options).command(&self.world, verb);
-        let applied = self.world.propose_named(command, idempotency);
-        if let (Some(name), Some(id)) = (of_call("called="), request_of(&applied)) {
+        let applied = self.world.propose_idempotent(command, idempotency);
+        if let (Some(name), Some(id)) = (request_option("called="), request_of(&applied)) {
             self.names.insert(name.to_owned(), id);
         }
-        outcome(&applied, &self.world.last_events())
+        format_result(&applied, &self.world.last_events())
     }
 }
 
-fn request_of(applied: &Applied) -> Option<String> {
+fn request_of(applied: &Transition) -> Option<String> {
     match &applied.result {
         Ok(Outcome::Request(request)) => Some(request.id.to_string()),
         Ok(Outcome::GovernancePending { request_id, .. }) => Some(request_id.to_string()),
@@ -116,15 +116,17 @@ fn request_of(applied: &Applied) -> Option<String> {
 }
 
 /// What a line that only looks sees.
-fn seen(world: &World, look: &[&str], id: impl Fn(&str) -> String) -> String {
+fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> String {
     let shown = |version: confman_core::entry::Version| {
         let value = version
             .value
             .map_or_else(|| "deleted".to_owned(), |value| value.to_json_text());
         format!("{value} version {}", version.number)
     };
-    match look {
-        ["live", namespace, name] => world.live(namespace, name).map_or_else(|| "nothing".to_owned(), shown),
+    match query {
+        ["live", namespace, name] => world
+            .live_version(namespace, name)
+            .map_or_else(|| "nothing".to_owned(), shown),
         ["version", namespace, name, number] => {
             let number = number.parse().expect("a number");
             let version = world.state.version(&path(namespace), &key(name), number);
@@ -174,7 +176,7 @@ fn seen(world: &World, look: &[&str], id: impl Fn(&str) -> String) -> String {
     }
 }
 
-fn outcome(applied: &Applied, events: &[audit::AuditAction]) -> String {
+fn format_result(applied: &Transition, events: &[audit::AuditAction]) -> String {
     let mut text = match &applied.result {
         Err(rejection) => return format!("refused {}", reason(rejection)),
         Ok(Outcome::ClusterInitialised { cluster_id }) => format!("initialised {cluster_id}"),
@@ -214,7 +216,7 @@ fn outcome(applied: &Applied, events: &[audit::AuditAction]) -> String {
 
 /// Everybody that a scenario names exists only by being named.
 #[test]
-fn people_of_a_scenario_have_their_groups() {
+fn scenario_user_syntax_parses_groups() {
     assert_eq!(user("ada+staff").groups, ["staff"]);
     assert!(
         World::new()

@@ -6,11 +6,11 @@ use crate::scenario::run;
 
 /// Name and text of every scenario.
 pub(crate) fn all() -> Vec<(String, String)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
-    let files = std::fs::read_dir(&folder).expect("the folder of scenarios");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
+    let files = std::fs::read_dir(&directory).expect("the folder of scenarios");
     let mut files: Vec<_> = files.map(|file| file.expect("a file of the folder").path()).collect();
     files.sort();
-    assert!(!files.is_empty(), "there are scenarios in {}", folder.display());
+    assert!(!files.is_empty(), "there are scenarios in {}", directory.display());
     let read = |file: &Path| {
         let name = file.file_name().and_then(|name| name.to_str()).expect("a name");
         assert_eq!(
@@ -24,7 +24,7 @@ pub(crate) fn all() -> Vec<(String, String)> {
 }
 
 #[test]
-fn every_scenario_comes_out_as_written() {
+fn every_scenario_gives_expected_results() {
     let failed: Vec<String> = all()
         .into_iter()
         .filter_map(|(name, text)| run(&name, &text).err())

@@ -9,8 +9,8 @@ use confman_core::stamp::{
     GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampKeyStatement, Statement,
 };
 use confman_testing::builders::{
-    KEY, KEY_DAYS, cluster_id, declaring, governance, nonce, path, registering, request_id, reviewing, seconds,
-    settings, sign, signing_key, spec, stamp_key, value, verdict, workflow,
+    KEY, KEY_DAYS, cluster_id, declare_namespace, governance, nonce, path, register_key_command, request_id,
+    result_label, seconds, settings, sign, signing_key, spec, stamp_key, stamped_review_command, value, workflow,
 };
 use confman_testing::world::World;
 
@@ -38,16 +38,16 @@ fn submission(spec: RequestSpec, requester: Signed<RequesterStatement>) -> Comma
 }
 
 fn submit(world: &mut World, spec: RequestSpec, requester: Signed<RequesterStatement>) -> String {
-    verdict(&world.apply(submission(spec, requester)))
+    result_label(&world.apply(submission(spec, requester)))
 }
 
 /// What comes of a submission whose statement was changed before it was signed.
 fn submit_with(change: impl FnOnce(&mut RequesterStatement)) -> String {
     let mut world = world();
-    let wanted = spec("payments", "limit", "5");
-    let mut statement = world.requester_statement("ada", "r2", &wanted);
+    let desired = spec("payments", "limit", "5");
+    let mut statement = world.requester_statement("ada", "r2", &desired);
     change(&mut statement);
-    submit(&mut world, wanted, sign(statement, KEY))
+    submit(&mut world, desired, sign(statement, KEY))
 }
 
 /// What comes of each review of r1 whose statement was changed before it was signed.
@@ -56,7 +56,7 @@ fn review_with(change: impl Fn(&mut ReviewStatement)) -> Vec<String> {
         let mut world = world();
         let mut statement = world.review_statement(name, "r1", decision);
         change(&mut statement);
-        verdict(&world.apply(reviewing("r1", sign(statement, KEY))))
+        result_label(&world.apply(stamped_review_command("r1", sign(statement, KEY))))
     };
     REVIEWS.into_iter().map(outcome).collect()
 }
@@ -66,22 +66,25 @@ fn all(expected: &str) -> Vec<String> {
 }
 
 #[test]
-fn an_unchanged_stamp_holds() {
+fn unmodified_stamp_is_accepted() {
     assert_eq!(submit_with(|_| {}), "ok");
     assert_eq!(review_with(|_| {}), all("ok"));
 }
 
 #[test]
-fn a_requesters_stamp_is_bound_to_its_cluster_and_spec() {
-    assert_eq!(submit_with(|said| said.cluster_id = cluster_id("c2")), "InvalidStamp");
+fn requester_stamp_is_bound_to_cluster_and_spec() {
     assert_eq!(
-        submit_with(|said| said.spec_digest = Digest::of(b"other")),
+        submit_with(|statement| statement.cluster_id = cluster_id("c2")),
+        "InvalidStamp"
+    );
+    assert_eq!(
+        submit_with(|statement| statement.spec_digest = Digest::of(b"other")),
         "InvalidStamp"
     );
 }
 
 #[test]
-fn a_requesters_stamp_is_bound_to_every_field_of_the_spec() {
+fn requester_stamp_is_bound_to_every_spec_field() {
     let changes: [fn(&mut RequestSpec); 6] = [
         |spec| spec.namespace_ref = "orders".to_owned(),
         |spec| spec.key = confman_testing::builders::key("rate"),
@@ -92,11 +95,11 @@ fn a_requesters_stamp_is_bound_to_every_field_of_the_spec() {
     ];
     for (at, change) in changes.into_iter().enumerate() {
         let mut world = world();
-        let mut wanted = spec("payments", "limit", "5");
-        let statement = world.requester_statement("ada", "r2", &wanted);
-        change(&mut wanted);
+        let mut desired = spec("payments", "limit", "5");
+        let statement = world.requester_statement("ada", "r2", &desired);
+        change(&mut desired);
         assert_eq!(
-            submit(&mut world, wanted, sign(statement, KEY)),
+            submit(&mut world, desired, sign(statement, KEY)),
             "InvalidStamp",
             "change {at}"
         );
@@ -104,34 +107,34 @@ fn a_requesters_stamp_is_bound_to_every_field_of_the_spec() {
 }
 
 #[test]
-fn a_review_is_bound_to_cluster_object_requester_and_digest() {
+fn review_stamp_is_bound_to_cluster_object_requester_and_digest() {
     assert_eq!(
-        review_with(|said| said.cluster_id = cluster_id("c2")),
+        review_with(|statement| statement.cluster_id = cluster_id("c2")),
         all("InvalidStamp")
     );
     assert_eq!(
-        review_with(|said| said.object_uid = "r2".to_owned()),
+        review_with(|statement| statement.object_uid = "r2".to_owned()),
         all("InvalidStamp")
     );
     assert_eq!(
-        review_with(|said| said.requester = "eve".to_owned()),
+        review_with(|statement| statement.requester = "eve".to_owned()),
         all("InvalidStamp")
     );
     assert_eq!(
-        review_with(|said| said.digest = Digest::of(b"other")),
+        review_with(|statement| statement.digest = Digest::of(b"other")),
         all("DigestMismatch")
     );
 }
 
 #[test]
-fn a_review_counts_only_as_the_decision_that_it_says() {
-    let said = [Decision::Approve, Decision::Reject, Decision::Withdraw];
-    for carried in said {
-        for decision in said {
+fn review_stamp_is_bound_to_its_decision() {
+    let decisions = [Decision::Approve, Decision::Reject, Decision::Withdraw];
+    for carried in decisions {
+        for decision in decisions {
             let mut world = world();
             let name = if carried == Decision::Withdraw { "ada" } else { "bob" };
             let mut statement = world.review_statement(name, "r1", carried);
-            let mut command = reviewing("r1", sign(statement.clone(), KEY));
+            let mut command = stamped_review_command("r1", sign(statement.clone(), KEY));
             statement.decision = decision;
             let stamp = sign(statement, KEY);
             if let Command::ApproveRequest(review) | Command::RejectRequest(review) = &mut command {
@@ -141,7 +144,7 @@ fn a_review_counts_only_as_the_decision_that_it_says() {
             }
             let expected = if carried == decision { "ok" } else { "WrongDecision" };
             assert_eq!(
-                verdict(&world.apply(command)),
+                result_label(&world.apply(command)),
                 expected,
                 "{decision} carried as {carried}"
             );
@@ -153,22 +156,26 @@ fn a_review_counts_only_as_the_decision_that_it_says() {
 type Forgery = fn(&mut GovernanceStatement);
 
 #[test]
-fn a_governance_stamp_is_bound_to_cluster_object_path_and_fields() {
+fn governance_stamp_is_bound_to_cluster_object_path_and_fields() {
     let changes: [(&str, Forgery); 5] = [
-        ("cluster", |said| said.cluster_id = cluster_id("c2")),
-        ("Kubernetes namespace", |said| {
-            said.kubernetes_namespace = "apps".to_owned();
+        ("cluster", |stamped| stamped.cluster_id = cluster_id("c2")),
+        ("Kubernetes namespace", |stamped| {
+            stamped.kubernetes_namespace = "apps".to_owned();
         }),
-        ("name", |said| said.name = "other".to_owned()),
-        ("path", |said| said.path = path("/other")),
-        ("digest", |said| said.governance_digest = Digest::of(b"other")),
+        ("name", |stamped| stamped.name = "other".to_owned()),
+        ("path", |stamped| stamped.path = path("/other")),
+        ("digest", |stamped| stamped.governance_digest = Digest::of(b"other")),
     ];
     for (what, change) in changes {
         let mut world = world();
         let mut statement = world.governance_statement("root", "/orders", "orders", &governance(&[]));
         change(&mut statement);
-        let command = declaring("orders", sign(statement, KEY), settings(governance(&[])));
-        assert_eq!(verdict(&world.apply_declaration(&command)), "InvalidStamp", "{what}");
+        let command = declare_namespace("orders", sign(statement, KEY), settings(governance(&[])));
+        assert_eq!(
+            result_label(&world.apply_declaration(&command)),
+            "InvalidStamp",
+            "{what}"
+        );
     }
 }
 
@@ -176,15 +183,15 @@ fn a_governance_stamp_is_bound_to_cluster_object_path_and_fields() {
 type Alteration<'a> = &'a dyn Fn(&mut NamespaceSettings);
 
 #[test]
-fn a_governance_stamp_is_bound_to_who_is_told_and_to_the_text_of_the_schema() {
+fn governance_stamp_is_bound_to_webhooks_and_schema() {
     let hook = |url: &str| {
         let text = format!(r#"{{"name":"hook","url":"{url}","secret":"hook"}}"#);
         vec![serde_json::from_str(&text).expect("a target")]
     };
     let schema = |text: &str| Some(SchemaBinding::Inline(text.to_owned()));
-    let mut wanted = settings(governance(&[]));
-    wanted.webhooks = hook("https://hooks.example.org/");
-    wanted.governance.schema = schema("{}");
+    let mut desired = settings(governance(&[]));
+    desired.webhooks = hook("https://hooks.example.org/");
+    desired.governance.schema = schema("{}");
     let changes: [(&str, Alteration<'_>); 4] = [
         ("nothing", &|_| {}),
         ("another target", &|settings| {
@@ -197,43 +204,43 @@ fn a_governance_stamp_is_bound_to_who_is_told_and_to_the_text_of_the_schema() {
     ];
     for (what, change) in changes {
         let mut world = world();
-        let mut command = world.declaration_of("root", "/orders", "orders", wanted.clone());
+        let mut command = world.declaration_with_settings("root", "/orders", "orders", desired.clone());
         change(&mut command.settings);
         let expected = if what == "nothing" { "ok" } else { "InvalidStamp" };
         let declared = world.apply(Command::DeclareNamespace(command));
-        assert_eq!(verdict(&declared), expected, "{what}");
+        assert_eq!(result_label(&declared), expected, "{what}");
     }
 }
 
 #[test]
-fn only_the_clusters_own_kubernetes_namespace_declares() {
+fn declaration_from_undelegated_namespace_is_rejected() {
     let mut world = world();
     let mut statement = world.governance_statement("root", "/orders", "orders", &governance(&[]));
     statement.kubernetes_namespace = "apps".to_owned();
-    let mut command = declaring("orders", sign(statement, KEY), settings(governance(&[])));
+    let mut command = declare_namespace("orders", sign(statement, KEY), settings(governance(&[])));
     command.claim.kubernetes_namespace = "apps".to_owned();
-    assert_eq!(verdict(&world.apply_declaration(&command)), "NotDelegated");
+    assert_eq!(result_label(&world.apply_declaration(&command)), "NotDelegated");
 }
 
 /// The four commands that carry a stamp, each signed by `sign`.
-fn stamped(world: &World, key_id: &str, signer: &str) -> Vec<Command> {
-    let wanted = spec("payments", "limit", "5");
-    let requester = signed(world.requester_statement("ada", "r2", &wanted), key_id, signer);
+fn stamped_commands(world: &World, key_id: &str, signer: &str) -> Vec<Command> {
+    let desired = spec("payments", "limit", "5");
+    let requester = signed(world.requester_statement("ada", "r2", &desired), key_id, signer);
     let declared = world.governance_statement("root", "/orders", "orders", &governance(&[]));
     let key = StampKeyStatement {
         cluster_id: cluster_id("c1"),
         key: stamp_key("k2", Timestamp::from_millis(world.now.as_millis() + 1000)),
     };
-    let declared = declaring("orders", signed(declared, key_id, signer), settings(governance(&[])));
+    let declared = declare_namespace("orders", signed(declared, key_id, signer), settings(governance(&[])));
     let key = signed(key, key_id, signer);
     let mut commands = vec![
-        submission(wanted, requester),
+        submission(desired, requester),
         Command::DeclareNamespace(declared),
         Command::RegisterStampKey(RegisterStampKey { key }),
     ];
     for (name, decision) in REVIEWS {
         let review = signed(world.review_statement(name, "r1", decision), key_id, signer);
-        commands.push(reviewing("r1", review));
+        commands.push(stamped_review_command("r1", review));
     }
     commands
 }
@@ -242,100 +249,108 @@ fn signed<S: Statement>(statement: S, key_id: &str, signer: &str) -> Signed<S> {
     Signed::sign(statement, key_id, &signing_key(signer))
 }
 
-fn verdicts(world: &World, key_id: &str, signer: &str) -> Vec<String> {
-    let commands = stamped(world, key_id, signer).into_iter();
-    commands.map(|command| verdict(&world.clone().apply(command))).collect()
+fn result_labels(world: &World, key_id: &str, signer: &str) -> Vec<String> {
+    let commands = stamped_commands(world, key_id, signer).into_iter();
+    commands
+        .map(|command| result_label(&world.clone().apply(command)))
+        .collect()
 }
 
 #[test]
-fn every_stamp_needs_a_known_key_that_really_signed() {
+fn every_stamp_needs_valid_signature_from_known_key() {
     let world = world();
-    assert_eq!(verdicts(&world, KEY, KEY), ["ok"; 6]);
-    assert_eq!(verdicts(&world, KEY, "mallory"), ["InvalidStamp"; 6]);
-    assert_eq!(verdicts(&world, "mallory", "mallory"), ["UnknownStampKey"; 6]);
-    assert_eq!(verdicts(&world, "mallory", KEY), ["UnknownStampKey"; 6]);
+    assert_eq!(result_labels(&world, KEY, KEY), ["ok"; 6]);
+    assert_eq!(result_labels(&world, KEY, "mallory"), ["InvalidStamp"; 6]);
+    assert_eq!(result_labels(&world, "mallory", "mallory"), ["UnknownStampKey"; 6]);
+    assert_eq!(result_labels(&world, "mallory", KEY), ["UnknownStampKey"; 6]);
 }
 
 #[test]
-fn every_stamp_holds_up_to_the_millisecond_in_which_its_key_ends() {
+fn stamps_are_valid_until_exact_key_expiry() {
     let mut world = world();
     let end = seconds(KEY_DAYS * 24 * 3600);
     world.now = end;
-    assert_eq!(verdicts(&world, KEY, KEY), ["ok"; 6]);
+    assert_eq!(result_labels(&world, KEY, KEY), ["ok"; 6]);
     world.now = Timestamp::from_millis(end.as_millis() + 1);
-    assert_eq!(verdicts(&world, KEY, KEY), ["StampKeyExpired"; 6]);
+    assert_eq!(result_labels(&world, KEY, KEY), ["StampKeyExpired"; 6]);
 }
 
 #[test]
-fn what_was_declared_can_be_described_anew_after_its_key_has_ended_but_not_governed_anew() {
+fn expired_key_allows_description_edit_but_not_new_stamp() {
     let mut world = world();
     let statement = world.governance_statement("root", "/orders", "orders", &governance(&[]));
     let declare = |governance_stamp, display_name: &str| {
         let mut settings = settings(governance(&[]));
         settings.display_name = Some(display_name.to_owned());
-        Command::DeclareNamespace(declaring("orders", governance_stamp, settings))
+        Command::DeclareNamespace(declare_namespace("orders", governance_stamp, settings))
     };
     let stamp = sign(statement.clone(), KEY);
-    assert_eq!(verdict(&world.apply(declare(stamp.clone(), "Orders"))), "ok");
+    assert_eq!(result_label(&world.apply(declare(stamp.clone(), "Orders"))), "ok");
     world.now = seconds((KEY_DAYS + 1) * 24 * 3600);
-    assert_eq!(verdict(&world.apply(declare(stamp, "All orders"))), "ok");
+    assert_eq!(result_label(&world.apply(declare(stamp, "All orders"))), "ok");
     let again = GovernanceStatement {
         time: world.now,
         ..statement
     };
     assert_eq!(
-        verdict(&world.apply(declare(sign(again, KEY), "Orders"))),
+        result_label(&world.apply(declare(sign(again, KEY), "Orders"))),
         "StampKeyExpired"
     );
 }
 
 #[test]
-fn a_key_ends_by_the_time_of_the_log_even_if_a_leaders_clock_runs_back() {
+fn key_expiry_uses_log_time_despite_clock_skew() {
     let mut world = world();
-    let command = registering(stamp_key("k2", seconds(100)), KEY);
+    let command = register_key_command(stamp_key("k2", seconds(100)), KEY);
     world.apply(command).expect("a key");
     world.now = seconds(200);
     world.submit("ada", "r3", "3").expect("a submission");
     world.now = seconds(50);
-    assert_eq!(verdicts(&world, "k2", "k2"), ["StampKeyExpired"; 6]);
+    assert_eq!(result_labels(&world, "k2", "k2"), ["StampKeyExpired"; 6]);
 }
 
 #[test]
-fn a_signature_that_was_touched_does_not_hold() {
+fn tampered_signature_is_rejected() {
     let statement = |world: &World| world.review_statement("bob", "r1", Decision::Approve);
-    let touches: [fn(&mut Vec<u8>); 4] = [
+    let alterations: [fn(&mut Vec<u8>); 4] = [
         |signature| signature[0] ^= 1,
         |signature| signature[63] ^= 0x80,
         |signature| signature.truncate(63),
         Vec::clear,
     ];
-    for touch in touches {
+    for alter in alterations {
         let mut world = world();
         let mut review = sign(statement(&world), KEY);
-        touch(&mut review.signature);
-        assert_eq!(verdict(&world.apply(reviewing("r1", review))), "InvalidStamp");
+        alter(&mut review.signature);
+        assert_eq!(
+            result_label(&world.apply(stamped_review_command("r1", review))),
+            "InvalidStamp"
+        );
     }
 }
 
 #[test]
-fn nobody_puts_words_into_a_signed_statement() {
-    let touches: [fn(&mut ReviewStatement); 5] = [
-        |said| said.user.username = "carol".to_owned(),
-        |said| said.user.groups.push("staff".to_owned()),
-        |said| said.user.uid = Some("1".to_owned()),
-        |said| said.comment = Some("fine".to_owned()),
-        |said| said.time = seconds(1),
+fn tampered_statement_is_rejected() {
+    let alterations: [fn(&mut ReviewStatement); 5] = [
+        |statement| statement.user.username = "carol".to_owned(),
+        |statement| statement.user.groups.push("staff".to_owned()),
+        |statement| statement.user.uid = Some("1".to_owned()),
+        |statement| statement.comment = Some("fine".to_owned()),
+        |statement| statement.time = seconds(1),
     ];
-    for touch in touches {
+    for alter in alterations {
         let mut world = world();
         let mut review = sign(world.review_statement("bob", "r1", Decision::Approve), KEY);
-        touch(&mut review.statement);
-        assert_eq!(verdict(&world.apply(reviewing("r1", review))), "InvalidStamp");
+        alter(&mut review.statement);
+        assert_eq!(
+            result_label(&world.apply(stamped_review_command("r1", review))),
+            "InvalidStamp"
+        );
     }
 }
 
 #[test]
-fn a_stamp_of_one_kind_never_passes_for_another() {
+fn stamp_kinds_are_domain_separated() {
     let messages = [
         RequesterStatement::KIND,
         ReviewStatement::KIND,
@@ -350,13 +365,13 @@ fn a_stamp_of_one_kind_never_passes_for_another() {
 }
 
 #[test]
-fn a_nonce_serves_one_object() {
+fn reused_nonce_is_rejected() {
     let mut world = world();
-    let wanted = spec("payments", "limit", "5");
-    let mut statement = world.requester_statement("ada", "r2", &wanted);
+    let desired = spec("payments", "limit", "5");
+    let mut statement = world.requester_statement("ada", "r2", &desired);
     statement.nonce = nonce("r1");
     assert_eq!(
-        submit(&mut world, wanted.clone(), sign(statement, KEY)),
+        submit(&mut world, desired.clone(), sign(statement, KEY)),
         "StampReplayed"
     );
     let same = sign(
@@ -366,17 +381,17 @@ fn a_nonce_serves_one_object() {
     let replayed = submit(&mut world, spec("payments", "rate", "1000"), same);
     assert_eq!(replayed, "StampReplayed", "the very stamp of r1 under another uid");
     world.withdraw("ada", "r1").expect("a withdrawal");
-    let mut statement = world.requester_statement("ada", "r2", &wanted);
+    let mut statement = world.requester_statement("ada", "r2", &desired);
     statement.nonce = nonce("r1");
     assert_eq!(
-        submit(&mut world, wanted, sign(statement, KEY)),
+        submit(&mut world, desired, sign(statement, KEY)),
         "StampReplayed",
         "after its request has ended"
     );
 }
 
 #[test]
-fn a_nonce_is_thirty_two_hex_digits() {
+fn nonce_must_be_32_hex_digits() {
     for (given, expected) in [
         ("0123456789abcdef0123456789abcdef", "ok"),
         ("0123456789abcdef0123456789abcde", "InvalidStamp"),
@@ -385,7 +400,7 @@ fn a_nonce_is_thirty_two_hex_digits() {
         ("", "InvalidStamp"),
     ] {
         assert_eq!(
-            submit_with(|said| given.clone_into(&mut said.nonce)),
+            submit_with(|statement| given.clone_into(&mut statement.nonce)),
             expected,
             "{given:?}"
         );

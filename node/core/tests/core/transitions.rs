@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use confman_core::publish_request::{Decision, RequestState};
 use confman_core::state::Change;
-use confman_testing::builders::{action_name, reason, reviewing, sign, spec, workflow};
+use confman_testing::builders::{action_name, reason, sign, spec, stamped_review_command, workflow};
 use confman_testing::world::World;
 
 /// Ada asked, carol has approved where two must; bob may review, eve may not, dan may review and rejected or approved last.
@@ -158,7 +158,7 @@ fn outcome(world: &World) -> String {
 }
 
 #[test]
-fn every_attempt_in_every_state_comes_out_as_in_the_table() {
+fn every_action_in_every_state_matches_table() {
     let mut table = String::from("\n");
     for state in RequestState::ALL {
         writeln!(table, "{state}").expect("a String grows as needed");
@@ -172,7 +172,7 @@ fn every_attempt_in_every_state_comes_out_as_in_the_table() {
 }
 
 #[test]
-fn what_is_final_stays_as_it_is() {
+fn closed_request_is_unchanged_by_any_action() {
     for state in RequestState::ALL.into_iter().filter(|state| state.is_final()) {
         let before = world(state).request("r1");
         for (name, attempt) in ATTEMPTS {
@@ -184,13 +184,13 @@ fn what_is_final_stays_as_it_is() {
 }
 
 #[test]
-fn the_last_approval_needed_publishes_at_once_in_the_name_of_the_last_approver() {
+fn last_approval_publishes_as_last_approver() {
     let mut world = World::with_request(workflow(2));
     world.approve("carol", "r1").expect("an approval");
-    assert_eq!(world.live("/payments", "rate"), None);
+    assert_eq!(world.live_version("/payments", "rate"), None);
     world.approve("bob", "r1").expect("a publication");
     assert_eq!(outcome(&world), "Published [request.approved config.published]");
-    let version = world.live("/payments", "rate").expect("it is live");
+    let version = world.live_version("/payments", "rate").expect("it is live");
     let names: Vec<&str> = version
         .approvers
         .iter()
@@ -204,7 +204,7 @@ fn the_last_approval_needed_publishes_at_once_in_the_name_of_the_last_approver()
 }
 
 #[test]
-fn a_rejection_that_comes_after_the_base_moved_is_still_a_rejection() {
+fn rejection_after_base_change_stays_rejection() {
     let mut world = World::with_request(workflow(1));
     world.submit("ada", "r2", "2").expect("a submission");
     world.approve("bob", "r2").expect("a publication");
@@ -213,7 +213,7 @@ fn a_rejection_that_comes_after_the_base_moved_is_still_a_rejection() {
 }
 
 #[test]
-fn a_superseded_request_counts_no_approval_and_names_both_versions() {
+fn superseded_request_drops_approval_and_names_both_versions() {
     let mut world = World::with_request(workflow(1));
     world.submit("ada", "r2", "2").expect("a submission");
     world.approve("bob", "r2").expect("a publication");
@@ -229,18 +229,18 @@ fn a_superseded_request_counts_no_approval_and_names_both_versions() {
 }
 
 #[test]
-fn the_digest_under_review_changes_with_every_part_of_the_content() {
+fn request_digest_covers_key_value_and_base() {
     let mut world = World::with_payments(workflow(1));
-    let mut seen = Vec::new();
+    let mut digests = Vec::new();
     let specs = [
         spec("payments", "rate", "1"),
         spec("payments", "rate", "2"),
         spec("payments", "limit", "1"),
     ];
-    for (at, wanted) in specs.into_iter().enumerate() {
+    for (at, requested) in specs.into_iter().enumerate() {
         let id = format!("r{at}");
-        world.submit_spec("ada", &id, wanted).expect("a submission");
-        seen.push(world.request(&id).expect("it exists").digest);
+        world.submit_spec("ada", &id, requested).expect("a submission");
+        digests.push(world.request(&id).expect("it exists").digest);
     }
     world.approve("bob", "r2").expect("a publication");
     world
@@ -250,15 +250,18 @@ fn the_digest_under_review_changes_with_every_part_of_the_content() {
     world
         .submit_spec("ada", "r4", spec("payments", "limit", "1").clone())
         .expect("a submission");
-    seen.push(world.request("r4").expect("it exists").digest);
-    let mut distinct = seen.clone();
+    digests.push(world.request("r4").expect("it exists").digest);
+    let mut distinct = digests.clone();
     distinct.sort();
     distinct.dedup();
-    assert_eq!(distinct.len(), seen.len(), "also by the version it was made against");
+    assert_eq!(distinct.len(), digests.len(), "also by the version it was made against");
     let mut statement = world.review_statement("bob", "r4", Decision::Approve);
-    statement.digest = seen[2];
+    statement.digest = digests[2];
     world
-        .apply(reviewing("r4", sign(statement, confman_testing::builders::KEY)))
+        .apply(stamped_review_command(
+            "r4",
+            sign(statement, confman_testing::builders::KEY),
+        ))
         .expect_err("r2's content");
     assert_eq!(outcome(&world), "refused DigestMismatch");
 }

@@ -14,7 +14,7 @@ fn canonical(text: &str) -> String {
 }
 
 #[test]
-fn json_text_becomes_a_value_of_its_type() {
+fn json_text_parses_to_matching_value_type() {
     for (text, expected, kept) in [
         (" \"a\" ", ValueType::String, "a"),
         ("\"\\u00fc\"", ValueType::String, "ü"),
@@ -31,7 +31,7 @@ fn json_text_becomes_a_value_of_its_type() {
 }
 
 #[test]
-fn a_number_that_a_double_carries_is_kept() {
+fn exactly_representable_numbers_are_preserved() {
     for (given, kept) in [
         ("0", "0"),
         ("-0", "0"),
@@ -51,7 +51,7 @@ fn a_number_that_a_double_carries_is_kept() {
 }
 
 #[test]
-fn a_double_printed_with_17_digits_gets_its_shortest_form() {
+fn double_with_17_digits_gets_shortest_form() {
     for (given, canonical) in [
         ("0.10000000000000001", "0.1"),
         ("333333333.33333329", "333333333.3333333"),
@@ -62,7 +62,7 @@ fn a_double_printed_with_17_digits_gets_its_shortest_form() {
 }
 
 #[test]
-fn a_trailing_comma_is_named() {
+fn trailing_comma_error_names_cause() {
     for given in ["{\"a\": 1,}", "[1,]"] {
         let message = json(given).expect_err(given).to_string();
         assert!(message.contains("trailing comma at line 1"), "{message}");
@@ -70,7 +70,7 @@ fn a_trailing_comma_is_named() {
 }
 
 #[test]
-fn a_number_that_a_double_would_round_is_refused() {
+fn numbers_that_would_round_are_rejected() {
     for given in [
         "18446744073709551617",
         "9007199254740993",
@@ -92,7 +92,7 @@ fn a_number_that_a_double_would_round_is_refused() {
 }
 
 #[test]
-fn a_member_twice_is_refused_however_it_is_written() {
+fn duplicate_members_are_rejected_in_any_spelling() {
     for given in [
         "{\"a\":1,\"a\":1}",
         "{\"a\":1,\"b\":2,\"\\u0061\":3}",
@@ -104,7 +104,7 @@ fn a_member_twice_is_refused_however_it_is_written() {
 }
 
 #[test]
-fn what_is_no_i_json_is_refused() {
+fn invalid_i_json_is_rejected() {
     for given in [
         "",
         " ",
@@ -137,7 +137,7 @@ fn what_is_no_i_json_is_refused() {
 }
 
 #[test]
-fn nesting_ends_at_sixty_four_levels_and_never_overflows() {
+fn nesting_is_limited_to_64_levels() {
     let nested = |levels: usize| format!("{}1{}", "[".repeat(levels), "]".repeat(levels));
     let objects = |levels: usize| format!("{}1{}", "{\"a\":".repeat(levels), "}".repeat(levels));
     for nested in [nested, objects] {
@@ -148,7 +148,7 @@ fn nesting_ends_at_sixty_four_levels_and_never_overflows() {
 }
 
 #[test]
-fn a_value_has_at_most_one_mib() {
+fn value_is_limited_to_1_mib() {
     let limit = ConfigValue::MAX_BYTES;
     assert_eq!(limit, 1024 * 1024);
     assert!(ConfigValue::from_text(&"x".repeat(limit)).is_ok());
@@ -163,7 +163,7 @@ fn a_value_has_at_most_one_mib() {
 }
 
 #[test]
-fn the_largest_value_of_every_type_comes_back_from_its_text() {
+fn largest_value_of_each_type_round_trips() {
     let limit = ConfigValue::MAX_BYTES;
     for bytes in limit - 2..=limit {
         let values = [
@@ -195,7 +195,7 @@ fn base64_is_standard_and_padded() {
 }
 
 #[test]
-fn values_of_two_types_never_share_a_digest() {
+fn values_of_different_types_have_different_digests() {
     let values = [
         ConfigValue::from_text("1").expect("a value"),
         json("1").expect("a value"),
@@ -213,7 +213,7 @@ fn values_of_two_types_never_share_a_digest() {
 }
 
 #[test]
-fn equal_json_has_one_digest_and_other_json_another() {
+fn digest_is_equal_exactly_for_equal_json() {
     let digest = |text: &str| json(text).expect("a value").digest();
     assert_eq!(
         digest("{\"a\":1.0,\"b\":\"\\u00fc\"}"),
@@ -224,7 +224,7 @@ fn equal_json_has_one_digest_and_other_json_another() {
 }
 
 #[test]
-fn a_stored_value_that_is_not_canonical_is_refused() {
+fn non_canonical_stored_value_is_rejected() {
     for text in [
         r#"{"type":"number","canonical":"1.0"}"#,
         r#"{"type":"number","canonical":"true"}"#,
@@ -273,7 +273,7 @@ proptest! {
     })]
 
     #[test]
-    fn canonical_json_agrees_with_an_independent_implementation(value in prop_oneof![any_json(), plain_object()]) {
+    fn canonical_json_matches_independent_implementation(value in prop_oneof![any_json(), plain_object()]) {
         let expected = serde_json_canonicalizer::to_string(&value).expect("I-JSON");
         prop_assert_eq!(&canonical_json(&value), &expected);
         prop_assert_eq!(&canonical(&format!("{value:#}")), &expected);
@@ -282,7 +282,7 @@ proptest! {
 
 proptest! {
     #[test]
-    fn canonical_form_is_its_own_canonical_form_and_means_the_same(value in any_json()) {
+    fn canonicalization_is_idempotent_and_ignores_formatting(value in any_json()) {
         let once = canonical_json(&value);
         prop_assert_eq!(canonical(&once), once.clone());
         let pretty = serde_json::to_string_pretty(&value).expect("JSON serialises");
@@ -290,7 +290,7 @@ proptest! {
     }
 
     #[test]
-    fn a_value_comes_back_from_its_text(value in any_json()) {
+    fn value_round_trips_through_json_and_storage(value in any_json()) {
         let value = json(&value.to_string()).expect("I-JSON");
         let text = serde_json::to_string(&value).expect("a value serialises");
         prop_assert_eq!(serde_json::from_str::<ConfigValue>(&text).expect("a value"), value.clone());
@@ -299,7 +299,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_answered(text in "\\PC{0,40}") {
+    fn parsing_arbitrary_text_never_panics(text in "\\PC{0,40}") {
         let _: Result<ConfigValue, ValueError> = json(&text);
     }
 }

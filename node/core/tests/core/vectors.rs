@@ -20,28 +20,28 @@ const DIGESTS: &str = include_str!("../../../api/testdata/digest-vectors.json");
 const STAMPS: &str = include_str!("../../../api/testdata/stamp-vectors.json");
 
 #[derive(Deserialize)]
-struct Digests {
-    canonical: Vec<Canonical>,
-    values: Vec<Value>,
-    contents: Vec<Contents>,
-    specs: Vec<Spec>,
-    governances: Vec<Governed>,
+struct DigestVectors {
+    canonical: Vec<CanonicalVector>,
+    values: Vec<ValueVector>,
+    contents: Vec<ContentVector>,
+    specs: Vec<SpecVector>,
+    governances: Vec<GovernanceVector>,
 }
 
 #[derive(Deserialize)]
-struct Canonical {
+struct CanonicalVector {
     text: String,
     canonical: String,
 }
 
 #[derive(Deserialize)]
-struct Value {
+struct ValueVector {
     value: ConfigValue,
     digest: Digest,
 }
 
 #[derive(Deserialize)]
-struct Contents {
+struct ContentVector {
     content: OwnedContent,
     digest: Digest,
 }
@@ -60,13 +60,13 @@ struct OwnedContent {
 }
 
 #[derive(Deserialize)]
-struct Spec {
+struct SpecVector {
     spec: RequestSpec,
     digest: Digest,
 }
 
 #[derive(Deserialize)]
-struct Governed {
+struct GovernanceVector {
     governance: Governance,
     #[serde(default)]
     webhooks: Vec<WebhookTarget>,
@@ -75,41 +75,41 @@ struct Governed {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Signatures {
+struct StampVectors {
     seed_hex: String,
     public_key: String,
-    stamps: Vec<Stamp>,
+    stamps: Vec<StampVector>,
 }
 
 #[derive(Deserialize)]
-struct Stamp {
+struct StampVector {
     kind: String,
     signed: serde_json::Value,
     message: String,
     digest: Digest,
 }
 
-fn digests() -> Digests {
+fn digests() -> DigestVectors {
     serde_json::from_str(DIGESTS).expect("the file has the shape above")
 }
 
 #[test]
-fn canonical_json_is_that_of_the_standard() {
+fn canonical_json_matches_vectors() {
     for vector in digests().canonical {
         assert_eq!(canonical_json_text(&vector.text).as_ref(), Ok(&vector.canonical));
     }
 }
 
 #[test]
-fn value_digests_are_those_of_the_file() {
+fn value_digests_match_vectors() {
     for vector in digests().values {
         assert_eq!(vector.value.digest(), vector.digest, "{:?}", vector.value);
     }
 }
 
 #[test]
-fn content_digests_are_those_of_the_file() {
-    for Contents { content, digest } in digests().contents {
+fn content_digests_match_vectors() {
+    for ContentVector { content, digest } in digests().contents {
         let computed = content_digest(&Content {
             cluster_id: &content.cluster_id,
             namespace: &content.namespace,
@@ -124,26 +124,26 @@ fn content_digests_are_those_of_the_file() {
 }
 
 #[test]
-fn spec_digests_are_those_of_the_file() {
+fn spec_digests_match_vectors() {
     for vector in digests().specs {
         assert_eq!(spec_digest(&vector.spec), vector.digest, "{:?}", vector.spec);
     }
 }
 
 #[test]
-fn governance_digests_are_those_of_the_file() {
+fn governance_digests_match_vectors() {
     for vector in digests().governances {
         let settings = NamespaceSettings {
             webhooks: vector.webhooks,
-            ..NamespaceSettings::governed(vector.governance)
+            ..NamespaceSettings::from_governance(vector.governance)
         };
         assert_eq!(governance_digest(&settings), vector.digest);
     }
 }
 
 #[test]
-fn stamps_are_those_of_the_file() {
-    let vectors: Signatures = serde_json::from_str(STAMPS).expect("the file has the shape above");
+fn stamps_match_vectors() {
+    let vectors: StampVectors = serde_json::from_str(STAMPS).expect("the file has the shape above");
     let seed: Vec<u8> = (0..32).collect();
     assert_eq!(vectors.seed_hex, hex::encode(&seed));
     let signing = SigningKey::from_bytes(&seed.try_into().expect("32 bytes"));
@@ -163,7 +163,7 @@ fn stamps_are_those_of_the_file() {
     assert_eq!(kinds.len(), 4, "one of each kind: {kinds:?}");
 }
 
-fn check<S: Statement + DeserializeOwned>(stamp: &Stamp, signing: &SigningKey, public: &[u8]) {
+fn check<S: Statement + DeserializeOwned>(stamp: &StampVector, signing: &SigningKey, public: &[u8]) {
     let signed: Signed<S> = serde_json::from_value(stamp.signed.clone()).expect("a stamp of this kind");
     let key = StampKey {
         key_id: signed.key_id.clone(),

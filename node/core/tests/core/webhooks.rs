@@ -28,7 +28,7 @@ const REFUSED: DeliveryResult = DeliveryResult::Refused {
 };
 
 #[test]
-fn urls_that_name_one_host_plainly_are_taken() {
+fn unambiguous_urls_are_accepted() {
     for url in [
         "https://hooks.example.org",
         "https://hooks.example.org/",
@@ -49,7 +49,7 @@ fn urls_that_name_one_host_plainly_are_taken() {
 }
 
 #[test]
-fn urls_that_could_be_read_in_two_ways_or_reach_something_else_are_refused() {
+fn ambiguous_or_unsafe_urls_are_rejected() {
     let long = format!("https://example.org/{}", "a".repeat(2048));
     for url in [
         "",
@@ -114,7 +114,7 @@ fn urls_that_could_be_read_in_two_ways_or_reach_something_else_are_refused() {
 }
 
 #[test]
-fn the_parts_of_a_url_are_what_is_written() {
+fn url_accessors_return_written_components() {
     let url = WebhookUrl::parse("https://[2001:db8::1]:8443/?a=b").expect("it is valid");
     assert_eq!(
         (url.authority(), url.port(), url.path_and_query()),
@@ -135,7 +135,7 @@ fn headers(given: &[(&str, &str)]) -> Result<WebhookHeaders, WebhookError> {
 }
 
 #[test]
-fn headers_of_a_target_are_kept_in_lower_case() {
+fn header_names_are_lowercased() {
     let kept = headers(&[("X-Team", "payments, eu"), ("Authorization", "Bearer {secret}")]).expect("they are valid");
     let kept_as: Vec<_> = kept.iter().collect();
     assert_eq!(
@@ -146,9 +146,9 @@ fn headers_of_a_target_are_kept_in_lower_case() {
 }
 
 #[test]
-fn headers_that_frame_or_sign_a_message_or_show_a_credential_are_refused_without_their_value() {
+fn reserved_or_credential_headers_are_rejected_without_leaking_value() {
     let long = "hunter2".repeat(200);
-    for (name, value, said) in [
+    for (name, value, expected) in [
         ("Connection", "hunter2", "belongs to the connection"),
         ("transfer-encoding", "hunter2", "belongs to the connection"),
         ("TE", "hunter2", "belongs to the connection"),
@@ -167,7 +167,10 @@ fn headers_that_frame_or_sign_a_message_or_show_a_credential_are_refused_without
         ("x-team", "grüße", "visible ASCII"),
     ] {
         let error = headers(&[(name, value)]).expect_err(name).to_string();
-        assert!(error.contains(said) && !error.contains("hunter2"), "{name}: {error}");
+        assert!(
+            error.contains(expected) && !error.contains("hunter2"),
+            "{name}: {error}"
+        );
     }
     let twice = headers(&[("X-Team", "a"), ("x-team", "b")]).expect_err("one of them would be lost");
     assert!(twice.to_string().contains("given twice"), "{twice}");
@@ -178,7 +181,7 @@ fn headers_that_frame_or_sign_a_message_or_show_a_credential_are_refused_without
 }
 
 #[test]
-fn a_secret_name_cannot_leave_its_folder() {
+fn secret_name_cannot_escape_directory() {
     for name in [
         "",
         ".",
@@ -197,7 +200,7 @@ fn a_secret_name_cannot_leave_its_folder() {
 }
 
 #[test]
-fn a_namespace_has_at_most_sixteen_targets_of_different_names() {
+fn targets_are_limited_to_16_with_unique_names() {
     let targets: Vec<_> = (0..17).map(|number| target(&format!("hook-{number}"))).collect();
     assert_eq!(WebhookTarget::check_all(&targets[..16]), Ok(()));
     assert_eq!(
@@ -214,7 +217,7 @@ fn a_namespace_has_at_most_sixteen_targets_of_different_names() {
 }
 
 #[test]
-fn unknown_fields_of_a_target_are_refused() {
+fn unknown_target_fields_are_rejected() {
     let text = r#"{"name":"hook","url":"https://example.org","secret":"hook","token":"x"}"#;
     assert!(serde_json::from_str::<WebhookTarget>(text).is_err());
     let text = r#"{"name":"hook","url":"https://example.org","secret":"hook","events":["rolledBack"]}"#;
@@ -223,7 +226,7 @@ fn unknown_fields_of_a_target_are_refused() {
 }
 
 #[test]
-fn an_event_reaches_its_namespace_and_the_recursive_targets_above() {
+fn event_reaches_own_and_recursive_ancestor_targets() {
     let (own, parent) = (path("/teams/payments"), path("/teams"));
     let recursive = WebhookTarget {
         recursive: true,
@@ -250,22 +253,22 @@ fn an_event_reaches_its_namespace_and_the_recursive_targets_above() {
 }
 
 #[test]
-fn failed_attempts_are_spread_over_three_days_and_then_end() {
+fn retries_span_three_days_then_stop() {
     let mut delivery = delivery();
     let mut now = delivery.next_attempt_at;
-    let mut pauses = Vec::new();
+    let mut delays = Vec::new();
     while delivery.state == DeliveryState::Pending {
-        delivery = delivery.after(REFUSED, now, 0);
-        pauses.push((delivery.next_attempt_at.as_millis() - now.as_millis()) / 1000);
+        delivery = delivery.after_attempt(REFUSED, now, 0);
+        delays.push((delivery.next_attempt_at.as_millis() - now.as_millis()) / 1000);
         now = delivery.next_attempt_at;
     }
-    assert_eq!(pauses, [5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400, 0]);
+    assert_eq!(delays, [5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400, 0]);
     assert_eq!((delivery.state, delivery.attempts), (DeliveryState::Dead, 10));
     assert_eq!(delivery.last_result.as_deref(), Some("answered 500"));
 }
 
 #[test]
-fn a_target_that_says_gone_or_was_removed_is_given_up_at_once() {
+fn gone_or_removed_target_is_not_retried() {
     let gone = DeliveryResult::Refused {
         status: 410,
         retry_after_s: Some(5),
@@ -274,29 +277,34 @@ fn a_target_that_says_gone_or_was_removed_is_given_up_at_once() {
         cause: FailureCause::TargetRemoved,
     };
     for result in [gone, removed] {
-        let after = delivery().after(result, Timestamp::from_millis(2000), 500);
+        let after = delivery().after_attempt(result, Timestamp::from_millis(2000), 500);
         assert_eq!(after.state, DeliveryState::Dead);
     }
 }
 
 #[test]
-fn a_target_may_ask_for_a_longer_pause_within_a_day() {
-    let asked = |status, seconds| {
+fn retry_after_extends_delay_up_to_one_day() {
+    let delay_for = |status, seconds| {
         let result = DeliveryResult::Refused {
             status,
             retry_after_s: Some(seconds),
         };
         delivery()
-            .after(result, Timestamp::from_millis(0), 0)
+            .after_attempt(result, Timestamp::from_millis(0), 0)
             .next_attempt_at
             .as_millis()
             / 1000
     };
     assert_eq!(
-        (asked(429, 60), asked(503, 60), asked(429, 1), asked(500, 60)),
+        (
+            delay_for(429, 60),
+            delay_for(503, 60),
+            delay_for(429, 1),
+            delay_for(500, 60)
+        ),
         (60, 60, 5, 5)
     );
-    assert_eq!(asked(429, u32::MAX), 24 * 3600);
+    assert_eq!(delay_for(429, u32::MAX), 24 * 3600);
 }
 
 fn results() -> impl Strategy<Value = DeliveryResult> {
@@ -313,7 +321,7 @@ fn results() -> impl Strategy<Value = DeliveryResult> {
 
 proptest! {
     #[test]
-    fn every_sequence_of_results_ends_bounded_and_never_runs_back(
+    fn any_result_sequence_keeps_attempts_and_delays_bounded(
         attempts in proptest::collection::vec((results(), any::<u16>(), 0i64..100_000), 1..40),
     ) {
         let mut delivery = delivery();
@@ -321,7 +329,7 @@ proptest! {
         for (result, jitter, late_ms) in attempts {
             let before = delivery.clone();
             now = Timestamp::from_millis(now.as_millis().max(before.next_attempt_at.as_millis()) + late_ms);
-            delivery = delivery.after(result, now, jitter);
+            delivery = delivery.after_attempt(result, now, jitter);
             if before.state.is_final() {
                 prop_assert_eq!(&delivery, &before);
                 continue;

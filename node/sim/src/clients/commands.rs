@@ -61,7 +61,7 @@ fn namespace(at: &str, workflow: Workflow) -> Command {
     Command::PutNamespace(PutNamespace {
         actor: actor(ROOT),
         path: path(at),
-        settings: NamespaceSettings::governed(Governance {
+        settings: NamespaceSettings::from_governance(Governance {
             roles: [(Role::Publisher, people.clone()), (Role::Editor, people)].into(),
             workflow: Some(workflow),
             ..Governance::inherited()

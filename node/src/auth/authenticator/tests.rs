@@ -1,6 +1,6 @@
 //! Tests of [`super`].
 
-use confman_core::api_key::{ApiKeyRecord, KeyScope, KeyState};
+use confman_core::api_key::{ApiKeyRecord, InactiveKeyError, KeyScope};
 use confman_core::ids::NamespacePath;
 use confman_core::principal::Principal;
 use confman_oidc_testing::{Server, Signer};
@@ -82,11 +82,15 @@ async fn an_expired_or_revoked_key_is_refused_and_says_why() {
     );
     let refused = async |text: &str| authenticator.log_in(&key(text), HERE).await;
     let ended = |state| Err(LoginError::Key(KeyError::Ended(state)));
-    assert_eq!(refused(&expired).await, ended(KeyState::Expired(at)));
-    assert_eq!(refused(&revoked).await, ended(KeyState::Revoked(at)));
+    assert_eq!(refused(&expired).await, ended(InactiveKeyError::Expired(at)));
+    assert_eq!(refused(&revoked).await, ended(InactiveKeyError::Revoked(at)));
     assert_eq!(authenticator.last_used("expired"), None);
     for _ in 0..=FAILURES {
-        assert_eq!(refused(&expired).await, ended(KeyState::Expired(at)), "it is no guess");
+        assert_eq!(
+            refused(&expired).await,
+            ended(InactiveKeyError::Expired(at)),
+            "it is no guess"
+        );
     }
 }
 

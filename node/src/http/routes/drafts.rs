@@ -65,7 +65,7 @@ async fn one(
 /// A draft as its editors see it.
 fn shown(app: &App, draft: Draft) -> Result<DraftView, Problem> {
     let rules = app.rules(&draft.namespace, &draft.key)?;
-    Ok(DraftView::of(draft, rules.hidden()))
+    Ok(DraftView::of(draft, rules.is_hidden()))
 }
 
 /// What publishing `value` would break now; none where that is too much to look at.

@@ -15,7 +15,7 @@ use confman_core::access::Action;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::{each, inherited};
+use confman_core::namespace::{inheritance_chain, iter_lineage};
 use confman_core::state::StateView as _;
 use confman_formats::write::dotenv::{self, Dialect};
 use confman_formats::write::{Layout, properties};
@@ -68,7 +68,7 @@ pub(super) fn viewed(app: &App, call: &Call) -> Result<Option<NamespacePath>, Pr
 /// The last log index at which a value that `namespace` sees may have changed, or what it inherits from.
 pub(super) fn revision(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<u64, ReadError> {
     let lineage = lineage(view.namespaces(), namespace);
-    let last = inherited(each(&lineage)).try_fold(0, |last: u64, layer| {
+    let last = inheritance_chain(iter_lineage(&lineage)).try_fold(0, |last: u64, layer| {
         Ok::<_, ReadError>(last.max(layer.revision).max(view.content_revision(&layer.path)?))
     })?;
     // Rows may be newer than the namespaces: what is inherited may be another thing by then.

@@ -54,13 +54,13 @@ pub async fn initialise(app: &App, call: &Call, body: Body) -> Result<Response<B
 /// Adds or removes one member, as the object of the cluster wants it.
 pub async fn change_membership(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let change: MembershipBody = body::read_request(call, body).await?;
-    admin::change_members(app, change, &Principal::courier()).await
+    admin::change_members(app, change, &Principal::operator()).await
 }
 
 /// Hands the leadership over, before the pod of the leader is replaced.
 pub async fn transfer_leader(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let transfer: TransferBody = body::read_request(call, body).await?;
-    admin::hand_over(app, transfer, &Principal::courier()).await
+    admin::hand_over(app, transfer, &Principal::operator()).await
 }
 
 /// Begins to take a backup. The status of this node tells how that ended; one that is taken already is as good.

@@ -12,7 +12,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::{NamespaceSettings, SchemaReference};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
-use confman_core::schema_text::referenced;
+use confman_core::schema_text::load_referenced;
 use confman_core::state::StateView as _;
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
@@ -148,7 +148,7 @@ fn check_may_read_schema(
         Ok(stored.filter(|_| may_read(reference)).map(|stored| stored.text))
     };
     if let Some(text) = settings.governance.newly_inlined(before) {
-        referenced(text, read)?.map_err(Problem::from_rejection)?;
+        load_referenced(text, read)?.map_err(Problem::from_rejection)?;
     }
     let Some(reference) = settings.governance.newly_bound(before) else {
         return Ok(());
@@ -159,7 +159,7 @@ fn check_may_read_schema(
             revision: reference.revision,
         }));
     };
-    referenced(&text, read)?.map(drop).map_err(Problem::from_rejection)
+    load_referenced(&text, read)?.map(drop).map_err(Problem::from_rejection)
 }
 
 async fn put(

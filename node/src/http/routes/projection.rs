@@ -151,7 +151,7 @@ pub(super) fn pending(state: &StateReader, last: Option<&RequestId>) -> Result<O
         None => None,
     };
     Ok(request.filter(|request| !request.state.is_final()).and_then(|request| {
-        let (_, requested_by) = request.named_by_stamps()?;
+        let (_, requested_by) = request.review_stamp_binding()?;
         Some(PendingGovernance {
             requested_by,
             digest: request.digest,
@@ -177,7 +177,7 @@ pub(super) fn check_projected(state: &StateReader, path: &NamespacePath) -> Resu
     let readers = namespace
         .as_ref()
         .and_then(|found| found.settings.governance.roles.get(&Role::Viewer));
-    if readers.is_some_and(|readers| readers.contains(&Principal::courier())) {
+    if readers.is_some_and(|readers| readers.contains(&Principal::operator())) {
         return Ok(());
     }
     let detail = format!("{path} has no projection that is in force: the operator may not read its values");
@@ -189,7 +189,7 @@ fn project(versions: Vec<Version>, schemas: &Holding, format: ProjectionFormat) 
     let found = versions.len();
     let is_open = |version: &Version| {
         let is_protected = version.value.as_ref().is_none_or(|value| value.protection().is_some());
-        !version.is_sensitive && !is_protected && !schemas.key_rules(version.key.as_str()).hidden()
+        !version.is_sensitive && !is_protected && !schemas.key_rules(version.key.as_str()).is_hidden()
     };
     let open: Vec<_> = versions.into_iter().filter(is_open).collect();
     let values = || {
@@ -341,9 +341,11 @@ mod tests {
     #[test]
     fn what_is_sensitive_or_sealed_is_left_out_and_counted() {
         let sealed = json("1")
-            .sealed(vec![7; 40], "first", Digest::of(b"x"))
+            .with_envelope(vec![7; 40], "first", Digest::of(b"x"))
             .expect("an envelope");
-        let keyed = json("2").keyed("first", Digest::of(b"y")).expect("a digest");
+        let keyed = json("2")
+            .with_keyed_digest("first", Digest::of(b"y"))
+            .expect("a digest");
         let flagged = Version {
             is_sensitive: true,
             ..version("flagged", json("3"))

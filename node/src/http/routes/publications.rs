@@ -91,7 +91,7 @@ fn publications(
                 before = Some(version.number);
                 let index = version.position.index;
                 if range.contains(&index) {
-                    let is_withheld = version.is_secret() || schemas.key_rules(key.as_str()).hidden();
+                    let is_withheld = version.is_secret() || schemas.key_rules(key.as_str()).is_hidden();
                     let publication = match found.entry(index) {
                         Entry::Occupied(known) => known.into_mut(),
                         Entry::Vacant(place) => place.insert(publication(view, version)?),

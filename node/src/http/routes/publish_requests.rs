@@ -16,7 +16,7 @@ use confman_api::target;
 use confman_core::access::Action;
 use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::{each, effective_workflow};
+use confman_core::namespace::{effective_workflow, iter_lineage};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
@@ -103,7 +103,7 @@ pub(super) async fn reviewed(
         .await?;
     let lineage = lineage(&app.reader.state().namespaces(), &request.namespace);
     let is_recreated = lineage.first().is_some_and(|namespace| request.predates(namespace));
-    let undo_until = request.undo_until(effective_workflow(each(&lineage)).longest_undo_window());
+    let undo_until = request.undo_until(effective_workflow(iter_lineage(&lineage)).longest_undo_window());
     Ok(PublishRequestView {
         undo_until: undo_until.filter(|_| !is_recreated),
         review: Some(review),

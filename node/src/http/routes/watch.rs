@@ -60,7 +60,7 @@ pub async fn follow(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
         kinds: Kinds::ALL,
         keys: Keys::All,
     };
-    let place = take_place(app, &Principal::courier())?;
+    let place = take_place(app, &Principal::operator())?;
     let start = begin(app, asked(call)?).await?;
     let watcher = app.feed.watch(place, interest, filter, start.position());
     Ok(answer(call, EventStream::new(watcher, Viewer::Courier, false, start)))

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::{each, schema_lineage};
+use confman_core::namespace::{iter_lineage, schema_lineage};
 use confman_schema::Holding;
 use confman_store::{NamespaceMap, SnapshotView};
 
@@ -67,7 +67,7 @@ impl Judge {
 
     fn look_up(&self, view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<Arc<InForce>, JudgeError> {
         let lineage = lineage(view.namespaces(), namespace);
-        let namespaces: Vec<_> = schema_lineage(each(&lineage)).collect();
+        let namespaces: Vec<_> = schema_lineage(iter_lineage(&lineage)).collect();
         let holding = self.holding(view, &namespaces)?;
         let revisions = namespaces.iter().map(|from| (from.path.clone(), from.revision));
         let found = Arc::new(InForce {

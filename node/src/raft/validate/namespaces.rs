@@ -5,7 +5,9 @@ use std::sync::Arc;
 use confman_core::access::Action;
 use confman_core::effect::{Effect, KeyEffect};
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
-use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, each, grants_new, schema_lineage};
+use confman_core::namespace::{
+    ConfigNamespace, Governance, SchemaBinding, grants_new_right, iter_lineage, schema_lineage,
+};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::Command;
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, Violation};
@@ -35,7 +37,7 @@ impl Judge {
     pub fn would_break(&self, path: &NamespacePath, schema: Option<&SchemaBinding>) -> Result<Broken, JudgeError> {
         self.state.read(|view| {
             let lineage = with_schema(view, path, schema)?;
-            let owners: Vec<_> = schema_lineage(each(&lineage)).collect();
+            let owners: Vec<_> = schema_lineage(iter_lineage(&lineage)).collect();
             Ok(Broken {
                 live: self.live_violations(view, path, &self.holding(view, &owners)?)?,
                 requests: self.broken_requests(view, path, &lineage)?,
@@ -98,7 +100,7 @@ impl Judge {
         schema: Option<&SchemaBinding>,
     ) -> Result<Vec<Warning>, JudgeError> {
         let lineage = with_schema(view, path, schema)?;
-        let owners: Vec<_> = schema_lineage(each(&lineage)).collect();
+        let owners: Vec<_> = schema_lineage(iter_lineage(&lineage)).collect();
         let plain = plain_secrets::find(view, &validated_layers(view, path)?, &self.holding(view, &owners)?)?;
         Ok(plain.iter().map(PlainSecret::warning).collect())
     }
@@ -118,7 +120,7 @@ impl Judge {
         };
         if !governance.inherit
             || !validates_effective_views(view)?
-            || !grants_new(&governance.roles, &ancestors, Action::ReadPublished)
+            || !grants_new_right(&governance.roles, &ancestors, Action::ReadPublished)
         {
             return Ok(());
         }
@@ -127,7 +129,7 @@ impl Judge {
             return Err(JudgeError::TakesLong);
         }
         let layers = layers(view.namespaces(), &parent.path);
-        if let Some((owner, key)) = plain_secrets::unprotected(view, &layers, &holding, KeyRules::hidden)?.first()
+        if let Some((owner, key)) = plain_secrets::unprotected(view, &layers, &holding, KeyRules::is_hidden)?.first()
             && let Ok(Outcome::NamespaceDeclared { .. }) = self.dry_run(view, command.clone())?
         {
             Err(Rejection::LooseningNeedsApproval {

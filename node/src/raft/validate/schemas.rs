@@ -7,7 +7,7 @@ use confman_core::digest::Digest;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, DeclareNamespace, PutNamespace};
-use confman_core::schema_text::{referenced, references};
+use confman_core::schema_text::{load_referenced, references};
 use confman_core::state::StateView as _;
 use confman_schema::{CompiledSchema, SchemaCache};
 use confman_store::{ReadError, SnapshotView};
@@ -83,7 +83,7 @@ pub fn compile_with_references(
     if !references(text).is_empty() && CompiledSchema::compile(text).is_ok_and(|schema| schema.cluster_version() == 1) {
         return Ok(cache.get(digest, text).map_err(|error| invalid(&error)));
     }
-    let stored = referenced(text, |reference| {
+    let stored = load_referenced(text, |reference| {
         view.schema(reference).map(|found| found.map(|stored| stored.text))
     })?;
     Ok(stored.and_then(|stored| cache.get_with(digest, text, &stored).map_err(|error| invalid(&error))))

@@ -109,7 +109,7 @@ fn stored_value(
 pub(super) fn refuse_plain(spec: &RequestSpec, verdict: Option<&Verdict>) -> Result<(), Rejection> {
     let is_plain = |value: &ConfigValue| value.value_type() != ValueType::SecretRef && value.protection().is_none();
     let is_exposed = |change: &KeyChangeRef<'_>| {
-        verdict.is_some_and(|verdict| verdict.rules_of(change.key).hidden()) && change.value.is_some_and(is_plain)
+        verdict.is_some_and(|verdict| verdict.rules_for(change.key).is_hidden()) && change.value.is_some_and(is_plain)
     };
     match spec.change_refs().find(is_exposed) {
         Some(change) => Err(Rejection::PlainSecretInObject {

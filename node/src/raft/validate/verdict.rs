@@ -10,7 +10,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::schema::KeyRules;
 use confman_core::state::StateView as _;
-use confman_core::verdict::{Reach, ReadSet, ValidatedViews, Verdict};
+use confman_core::verdict::{OverrideImpact, ReadSet, ValidatedViews, Verdict};
 use confman_schema::{Holding, NamespaceObject};
 use confman_store::SnapshotView;
 
@@ -71,7 +71,7 @@ impl Judge {
         }
         let lineage = lineage(state.namespaces(), namespace);
         let effect = match lineage.first().filter(|nearest| nearest.path == *namespace) {
-            Some(_) if is_effective => Effect::of(state, &lineage, edit)?,
+            Some(_) if is_effective => Effect::compute(state, &lineage, edit)?,
             Some(_) => Effect::on_own_view(state, &lineage, edit, false)?,
             None => None,
         };
@@ -98,7 +98,7 @@ impl Judge {
             verdict.views = Some(Box::new(ValidatedViews {
                 fingerprint: effect.fingerprint(state, &read)?,
                 read,
-                reach: Reach {
+                reach: OverrideImpact {
                     overridden: overridden.unwrap_or_default(),
                     merged: self.merged_into(state, &effect, edit, started)?,
                 },

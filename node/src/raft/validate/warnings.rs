@@ -105,7 +105,7 @@ impl Judge {
         if self.is_hurried {
             return Err(JudgeError::TakesLong);
         }
-        let Some(effect) = Effect::of(view, &lineage(view.namespaces(), namespace), edit)? else {
+        let Some(effect) = Effect::compute(view, &lineage(view.namespaces(), namespace), edit)? else {
             return Ok(());
         };
         let verdict = verdict.get_or_insert_default();
@@ -148,7 +148,8 @@ impl Judge {
             let change = effect.own().key(key);
             let before = stored(change.and_then(KeyEffect::before))?;
             let rules = in_force.as_ref().map(|found| found.holding.key_rules(key.as_str()));
-            let is_secret = rules.is_none_or(|rules| rules.hidden()) || before.as_ref().is_some_and(Version::is_secret);
+            let is_secret =
+                rules.is_none_or(|rules| rules.is_hidden()) || before.as_ref().is_some_and(Version::is_secret);
             let old = before.as_ref().and_then(|it| Typed::stored(it, namespace));
             let Some(value) = value else {
                 let after = stored(change.and_then(KeyEffect::after))?;
@@ -164,7 +165,7 @@ impl Judge {
                 is_hidden: value.protection().is_some()
                     || in_force
                         .as_ref()
-                        .is_none_or(|it| it.holding.key_rules(key.as_str()).hidden()),
+                        .is_none_or(|it| it.holding.key_rules(key.as_str()).is_hidden()),
             };
             if let Some(old) = old {
                 if old.origin.is_none() && is_same(&self.opened(namespace, key, old.value), &put.value) {

@@ -296,7 +296,7 @@ mod tests {
             ..version("secret")
         };
         assert_eq!(change.written_with(&sensitive), None);
-        let sealed = |value: ConfigValue| value.sealed(vec![7; 40], "first", Digest::of(b"x"));
+        let sealed = |value: ConfigValue| value.with_envelope(vec![7; 40], "first", Digest::of(b"x"));
         let sealed = Version {
             value: version("secret")
                 .value

@@ -5,7 +5,7 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
-use confman_core::webhook::{Network, Reach, classify};
+use confman_core::webhook::{AddressClass, Network, classify};
 
 /// Which addresses are connected to.
 #[derive(Clone, Debug, Default)]
@@ -24,17 +24,17 @@ impl AddressRules {
         let (address, reach) = classify(address);
         let is_in = |networks: &[Network]| networks.iter().any(|network| network.contains(address));
         match reach {
-            Reach::Public => !is_in(&self.own) || is_in(&self.allowed),
-            Reach::Internal => is_in(&self.allowed),
-            Reach::Loopback => self.allow_loopback,
-            Reach::Never => false,
+            AddressClass::Public => !is_in(&self.own) || is_in(&self.allowed),
+            AddressClass::Internal => is_in(&self.allowed),
+            AddressClass::Loopback => self.allow_loopback,
+            AddressClass::Never => false,
         }
     }
 
     /// Whether `address` is on the Internet. Any other would mean a different host to a proxy in another network.
     pub fn is_external(&self, address: IpAddr) -> bool {
         let (address, reach) = classify(address);
-        reach == Reach::Public && !self.own.iter().any(|network| network.contains(address))
+        reach == AddressClass::Public && !self.own.iter().any(|network| network.contains(address))
     }
 }
 
@@ -49,7 +49,7 @@ fn ipv6_networks(interfaces: &str) -> Vec<Network> {
     let network = |line: &str| {
         let bits = u128::from_str_radix(line.split(' ').next()?, 16).ok()?;
         let prefix = Ipv6Addr::from_bits(bits & !(u128::MAX >> 56));
-        let is_public = classify(Ipv6Addr::from_bits(bits).into()).1 == Reach::Public;
+        let is_public = classify(Ipv6Addr::from_bits(bits).into()).1 == AddressClass::Public;
         format!("{prefix}/56").parse().ok().filter(|_| is_public)
     };
     interfaces.lines().filter_map(network).collect()

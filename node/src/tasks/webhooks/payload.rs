@@ -55,7 +55,7 @@ impl EventFacts {
         let keys = workflow.and_then(|workflow| workflow.set_size);
         let change = audited.change.as_ref().filter(|_| keys.is_none());
         let value_digest = change.and_then(|change| change.new_digest);
-        let is_automatic = workflow.is_some() && audited.actor.principal == Principal::courier();
+        let is_automatic = workflow.is_some() && audited.actor.principal == Principal::operator();
         Self {
             event,
             event_id: audited.id.clone(),

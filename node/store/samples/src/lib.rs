@@ -1,6 +1,6 @@
 //! One sample of everything that has a place on disk or on the wire, with every field set.
 
-#![allow(missing_docs, clippy::missing_panics_doc, reason = "test data")]
+#![allow(clippy::missing_panics_doc, reason = "test data")]
 
 pub mod commands;
 
@@ -26,7 +26,7 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, InitialiseCluster, Precondition, Proposal, PutEntry, Review, ReviewRequest};
 use confman_core::publish_request::{
     Decision, GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec,
-    RequestState, SettingsChange, Step, StepKind, Subject, Terms, Undone,
+    RequestState, SettingsChange, Step, StepKind, Subject, Terms, UndoRecord,
 };
 use confman_core::schema::KeyRules;
 use confman_core::stamp::{ReviewStatement, Signed, StampedUser};
@@ -239,7 +239,7 @@ pub fn undone_request() -> PublishRequest {
         }),
         terms: terms(),
         is_held: true,
-        undone: Some(Box::new(Undone {
+        undone: Some(Box::new(UndoRecord {
             by: Principal::user("ada"),
             at: time(10),
             position: position(30),

@@ -1,6 +1,6 @@
 //! The effective view of a namespace, read row by row: only keys that are on the page are looked up.
 
-use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, seen};
+use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, resolve_key};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
@@ -67,7 +67,9 @@ impl<'r> View<SnapshotRows<'r>> {
             let own = self.own_key(namespace, key.clone())?;
             found.extend(own.map(|own| EffectiveKey { layer, own }));
         }
-        seen(found).map(|found| self.effective(layers, &found)).transpose()
+        resolve_key(found)
+            .map(|found| self.effective(layers, &found))
+            .transpose()
     }
 
     fn effective(&self, layers: &[NamespacePath], found: &EffectiveKey) -> Result<Version, ReadError> {

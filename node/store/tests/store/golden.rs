@@ -230,7 +230,7 @@ fn check_raft(golden: &mut Golden) {
 }
 
 fn sealed() -> Result<ConfigValue, ValueError> {
-    ConfigValue::from_text("five")?.sealed(vec![1, 2, 3], "2026", Digest::of(b"five"))
+    ConfigValue::from_text("five")?.with_envelope(vec![1, 2, 3], "2026", Digest::of(b"five"))
 }
 
 /// An event that says by which policy its request was decided.
@@ -370,12 +370,12 @@ fn check_rows_beside_versions(golden: &mut Golden) {
     golden.check("", &api_key());
     golden.check("", &Revision(7));
     let mut health = TargetHealth::new(&delivery().namespace, &delivery().target);
-    assert!(health.take_place());
+    assert!(health.try_enqueue());
     let result = DeliveryResult::Refused {
         status: 503,
         retry_after_s: Some(60),
     };
-    health.attempted(&delivery(), result, time(17));
+    health.record_attempt(&delivery(), result, time(17));
     golden.check("", &health);
     golden.check("", &delivery());
     golden.check("", &idempotency());

@@ -70,7 +70,7 @@ fn recorded(step: &RecordedStep, status: &PublishRequestStatus) -> Happened {
             format!("{actor} resubmitted what was published as version {version}: {NOT_LIVE}"),
         ),
         // The leader ended it, when its time had come.
-        "Superseded" if *actor == Principal::courier().to_string() => {
+        "Superseded" if *actor == Principal::operator().to_string() => {
             let stalled = status.conditions.iter().find(|found| found.type_ == "Stalled");
             (
                 "Superseded",

@@ -202,7 +202,7 @@ fn conditions_of(request: &PublishRequestView) -> Vec<Wanted> {
             wanted
         }
         // The leader ended it, when its time had come.
-        RequestState::Superseded if let Some(last) = last.filter(|last| last.actor == Principal::courier()) => {
+        RequestState::Superseded if let Some(last) = last.filter(|last| last.actor == Principal::operator()) => {
             conditions::stalled("Superseded", last.comment.clone().unwrap_or_default())
         }
         RequestState::Superseded => conditions::stalled("Superseded", ended("approved too late by")),

@@ -1,6 +1,6 @@
 //! What a change of governance was made against: approving it must not undo what was changed since.
 
-use crate::apply::context::{Context, Step};
+use crate::apply::context::{ApplyResult, Context};
 use crate::cluster::ClusterGovernance;
 use crate::digest::Digest;
 use crate::entry::ConfigEntry;
@@ -16,7 +16,7 @@ pub(crate) fn content_digest<V: StateView>(
     namespace: &NamespacePath,
     change: &GovernanceChange,
     base_revision: u64,
-) -> Step<Digest, V> {
+) -> ApplyResult<Digest, V> {
     let base_digest = match change {
         // A key is added to those that are there, whichever they are.
         GovernanceChange::Settings(_) | GovernanceChange::StampKey(_) => None,

@@ -1,6 +1,6 @@
 //! Whether an object may have a path: by where in Kubernetes it is, and by what it has already.
 
-use crate::apply::context::{Context, Step, Stop, check_kubernetes_name, invalid};
+use crate::apply::context::{ApplyError, ApplyResult, Context, check_kubernetes_name, invalid_field};
 use crate::delegation::Delegations;
 use crate::ids::NamespacePath;
 use crate::namespace::Claim;
@@ -13,7 +13,7 @@ pub(crate) fn check_may_declare<V: StateView>(
     context: &Context<'_, V>,
     claim: &Claim,
     path: &NamespacePath,
-) -> Step<(), V> {
+) -> ApplyResult<(), V> {
     let Claim {
         kubernetes_namespace,
         name,
@@ -26,8 +26,8 @@ pub(crate) fn check_may_declare<V: StateView>(
         })?;
     }
     let claimed = context.view.claimed_path(kubernetes_namespace, name);
-    match claimed.map_err(Stop::Fault)? {
-        Some(other) if other != *path => Err(invalid("path", format!("{claim} already declares {other}")))?,
+    match claimed.map_err(ApplyError::Storage)? {
+        Some(other) if other != *path => Err(invalid_field("path", format!("{claim} already declares {other}")))?,
         Some(_) | None => Ok(()),
     }
 }
@@ -37,14 +37,14 @@ pub(crate) fn check_delegations(delegations: &Delegations) -> Result<(), Rejecti
     let (given, limit) = (delegations.iter().count(), Delegations::MAX_KUBERNETES_NAMESPACES);
     if given > limit {
         let detail = format!("{given} Kubernetes namespaces given, the limit is {limit}");
-        return Err(invalid("delegations", detail));
+        return Err(invalid_field("delegations", detail));
     }
     for (kubernetes_namespace, paths) in delegations.iter() {
         check_kubernetes_name("delegations.kubernetesNamespace", kubernetes_namespace)?;
         let (given, limit) = (paths.len(), Delegations::MAX_PATHS);
         if !(1..=limit).contains(&given) {
             let detail = format!("{given} given for {kubernetes_namespace}, it must be 1 to {limit}");
-            return Err(invalid("delegations.paths", detail));
+            return Err(invalid_field("delegations.paths", detail));
         }
     }
     Ok(())

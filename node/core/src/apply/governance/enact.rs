@@ -1,7 +1,7 @@
 //! Puts in force what was approved of a change of governance.
 
 use crate::access::Role;
-use crate::apply::context::{Context, Step, retained};
+use crate::apply::context::{ApplyResult, Context, retained_version};
 use crate::apply::journal::Journal;
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster::{ClusterGovernance, ClusterRecord, StampKey};
@@ -15,35 +15,35 @@ use crate::principal::Principal;
 use crate::publish_request::{ClusterChange, SettingsChange};
 use crate::state::{Change, StateView};
 
-use super::change::put;
+use super::change::write_namespace;
 use super::delegation::check_may_declare;
-use super::rules::{self, check_workflow_fits};
-use super::stamp_key::is_known;
+use super::rules::{self, check_workflow_in_hierarchy};
+use super::stamp_key::is_registered;
 
 /// What an approved change of governance comes to in the audit.
-pub(crate) struct Enacted {
+pub(crate) struct GovernanceAudit {
     pub(crate) action: AuditAction,
     pub(crate) change: AuditChange,
 }
 
 /// Puts approved settings in force, as updated by the one who asked for them.
-pub(crate) fn settings<V: StateView>(
+pub(crate) fn apply_settings<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     namespace: &ConfigNamespace,
     requested_by: &Principal,
     change: &SettingsChange,
-) -> Step<Enacted, V> {
+) -> ApplyResult<GovernanceAudit, V> {
     let lineage = context.lineage(&namespace.path)?;
     let governance = &change.settings.governance;
     let ancestors = lineage.get(1..).unwrap_or(&[]);
-    check_workflow_fits(context, &namespace.path, governance.workflow, ancestors)?;
-    rules::check_schema(context, governance)?;
+    check_workflow_in_hierarchy(context, &namespace.path, governance.workflow, ancestors)?;
+    rules::check_schema_exists(context, governance)?;
     if let Some(claim) = &change.claim {
         // The object may have been made again for another path since.
         check_may_declare(context, claim, &namespace.path)?;
     }
-    put(
+    write_namespace(
         journal,
         ConfigNamespace {
             claim: change.claim.clone(),
@@ -52,46 +52,50 @@ pub(crate) fn settings<V: StateView>(
             governance_stamp: change.governance_stamp,
             updated_at: context.time,
             updated_by: requested_by.clone(),
-            revision: context.at.index,
+            revision: context.position.index,
             governance_request: None,
             ..namespace.clone()
         },
     );
-    Ok(Enacted {
+    Ok(GovernanceAudit {
         action: AuditAction::NamespaceUpdated,
-        change: rules::change(Some(&namespace.settings), &change.settings),
+        change: rules::settings_audit_change(Some(&namespace.settings), &change.settings),
     })
 }
 
 /// Describes a key as approved.
-pub(crate) fn entry<V: StateView>(
+pub(crate) fn apply_entry_meta<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     namespace: &ConfigNamespace,
     key: &ConfigKey,
     meta: &EntryMeta,
-) -> Step<Enacted, V> {
+) -> ApplyResult<GovernanceAudit, V> {
     let entry = context.entry(&namespace.path, key)?;
     let entry = entry.ok_or_else(|| Rejection::KeyNotFound {
         namespace: namespace.path.clone(),
         key: key.clone(),
     })?;
     check_pins(context, &entry, meta)?;
-    let described = describe(context, journal, entry, meta);
-    Ok(Enacted {
+    let described = write_entry_meta(context, journal, entry, meta);
+    Ok(GovernanceAudit {
         action: AuditAction::EntryDescribed,
         change: described,
     })
 }
 
 /// Refuses to pin what the retention has dropped.
-pub(crate) fn check_pins<V: StateView>(context: &Context<'_, V>, entry: &ConfigEntry, meta: &EntryMeta) -> Step<(), V> {
+pub(crate) fn check_pins<V: StateView>(
+    context: &Context<'_, V>,
+    entry: &ConfigEntry,
+    meta: &EntryMeta,
+) -> ApplyResult<(), V> {
     let mut pinned = meta.pins.difference(&entry.meta.pins);
-    pinned.try_for_each(|number| retained(context, &entry.namespace, &entry.key, *number).map(drop))
+    pinned.try_for_each(|number| retained_version(context, &entry.namespace, &entry.key, *number).map(drop))
 }
 
 /// Writes what is said about a key. A version that is no longer pinned goes if the retention has passed it already.
-pub(crate) fn describe<V: StateView>(
+pub(crate) fn write_entry_meta<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     entry: ConfigEntry,
@@ -116,7 +120,7 @@ pub(crate) fn describe<V: StateView>(
         // The namespaces below may see another value of the key now.
         journal.put(Change::PutContentRevision {
             path: entry.namespace.clone(),
-            revision: context.at.index,
+            revision: context.position.index,
         });
     }
     journal.put(Change::PutEntry(ConfigEntry {
@@ -127,11 +131,11 @@ pub(crate) fn describe<V: StateView>(
 }
 
 /// Puts the approved identity in force.
-pub(crate) fn identity<V: StateView>(
+pub(crate) fn apply_identity<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     identity: &Identity,
-) -> Step<Enacted, V> {
+) -> ApplyResult<GovernanceAudit, V> {
     let mut cluster = context.cluster()?.clone();
     let change = AuditChange {
         previous_version: None,
@@ -142,20 +146,20 @@ pub(crate) fn identity<V: StateView>(
     cluster.identity = identity.clone();
     cluster.identity_set_at = Some(context.time);
     journal.put(Change::PutCluster(cluster));
-    Ok(Enacted {
+    Ok(GovernanceAudit {
         action: AuditAction::IdentityUpdated,
         change,
     })
 }
 
 /// Puts in force what a `ConfmanCluster` says, as asked for by `requested_by`.
-pub(crate) fn cluster<V: StateView>(
+pub(crate) fn apply_cluster_governance<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     root: &ConfigNamespace,
     requested_by: &Principal,
     change: &ClusterChange,
-) -> Step<Enacted, V> {
+) -> ApplyResult<GovernanceAudit, V> {
     let (cluster, governance) = (context.cluster()?, &change.governance);
     let before = ClusterGovernance::in_force(cluster, root);
     journal.put(Change::PutCluster(ClusterRecord {
@@ -166,19 +170,19 @@ pub(crate) fn cluster<V: StateView>(
         ..cluster.clone()
     }));
     if before.root_admins != governance.root_admins {
-        put(
+        write_namespace(
             journal,
             ConfigNamespace {
                 settings: with_admins(root, governance),
                 governance_stamp: None,
                 updated_at: context.time,
                 updated_by: requested_by.clone(),
-                revision: context.at.index,
+                revision: context.position.index,
                 ..root.clone()
             },
         );
     }
-    Ok(Enacted {
+    Ok(GovernanceAudit {
         action: AuditAction::ClusterGoverned,
         change: AuditChange {
             previous_version: None,
@@ -190,14 +194,14 @@ pub(crate) fn cluster<V: StateView>(
 }
 
 /// Adds the approved stamp key, if it may still be added.
-pub(crate) fn stamp_key<V: StateView>(
+pub(crate) fn apply_stamp_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     key: &StampKey,
-) -> Step<Enacted, V> {
-    is_known(context, key)?;
+) -> ApplyResult<GovernanceAudit, V> {
+    is_registered(context, key)?;
     journal.put(Change::PutStampKey(key.clone()));
-    Ok(Enacted {
+    Ok(GovernanceAudit {
         action: AuditAction::StampKeyRegistered,
         change: AuditChange {
             previous_version: None,
@@ -209,11 +213,11 @@ pub(crate) fn stamp_key<V: StateView>(
 }
 
 /// The settings of `/` with the admins of `wanted`.
-pub(crate) fn with_admins(root: &ConfigNamespace, wanted: &ClusterGovernance) -> NamespaceSettings {
+pub(crate) fn with_admins(root: &ConfigNamespace, desired: &ClusterGovernance) -> NamespaceSettings {
     let mut settings = root.settings.clone();
     settings
         .governance
         .roles
-        .insert(Role::Admin, wanted.root_admins.clone());
+        .insert(Role::Admin, desired.root_admins.clone());
     settings
 }

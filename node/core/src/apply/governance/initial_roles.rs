@@ -1,22 +1,25 @@
 //! Which roles of a new namespace one admin may not grant alone, because they reach what its ancestors hold.
 
 use crate::access::{Action, Role};
-use crate::apply::context::{Context, Lineage, Step, Stop, retained};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, retained_version};
 use crate::apply::inheritance::effect_of;
 use crate::cluster_version::EFFECTIVE_VIEWS;
 use crate::effect::{Edit, is_protected};
-use crate::namespace::{ConfigNamespace, RoleAssignments, grants_new, is_new_right};
+use crate::namespace::{ConfigNamespace, RoleAssignments, grants_new_right, is_new_right};
 use crate::principal::Principal;
 use crate::state::StateView;
 
 /// The roles that take effect at once, and why the others wait for a second admin.
-pub(crate) struct Withheld {
+pub(crate) struct PartialGrant {
     pub(crate) granted: RoleAssignments,
     pub(crate) reason: String,
 }
 
 /// What must be withheld of the roles of the first namespace of `lineage`, which is being created.
-pub(crate) fn withheld<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> Step<Option<Withheld>, V> {
+pub(crate) fn partial_grant<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+) -> ApplyResult<Option<PartialGrant>, V> {
     let [new, ancestors @ ..] = lineage else {
         return Ok(None);
     };
@@ -24,8 +27,9 @@ pub(crate) fn withheld<V: StateView>(context: &Context<'_, V>, lineage: &Lineage
         return Ok(None);
     }
     let roles = &new.settings.governance.roles;
-    let shows_secrets = grants_new(roles, ancestors, Action::ReadPublished) && inherits_secret(context, lineage)?;
-    let overrides_parent = grants_new(roles, ancestors, Action::Publish) && could_be_profile(context, new, ancestors)?;
+    let shows_secrets = grants_new_right(roles, ancestors, Action::ReadPublished) && inherits_secret(context, lineage)?;
+    let overrides_parent =
+        grants_new_right(roles, ancestors, Action::Publish) && could_be_profile(context, new, ancestors)?;
     let reason = match (shows_secrets, overrides_parent) {
         (true, _) => "it inherits secrets",
         (false, true) => "as a Spring profile it would override the values that its parent's readers get",
@@ -40,18 +44,18 @@ pub(crate) fn withheld<V: StateView>(context: &Context<'_, V>, lineage: &Lineage
         });
     }
     granted.retain(|_, subjects| !subjects.is_empty());
-    Ok(Some(Withheld {
+    Ok(Some(PartialGrant {
         granted,
         reason: format!("{} is new, and {reason}", new.path),
     }))
 }
 
-fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> Step<bool, V> {
+fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> ApplyResult<bool, V> {
     let Some(effect) = effect_of(context, lineage, &Edit::Create, None)? else {
         return Ok(false);
     };
     for (key, origin) in effect.own().keys().filter_map(|it| Some((it.key(), it.after()?))) {
-        if retained(context, &origin.namespace, key, origin.version)?.is_secret() {
+        if retained_version(context, &origin.namespace, key, origin.version)?.is_secret() {
             return Ok(true);
         }
     }
@@ -64,7 +68,7 @@ fn could_be_profile<V: StateView>(
     context: &Context<'_, V>,
     new: &ConfigNamespace,
     ancestors: &Lineage,
-) -> Step<bool, V> {
+) -> ApplyResult<bool, V> {
     let direct = ancestors
         .first()
         .filter(|it| new.path.parent().as_ref() == Some(&it.path));
@@ -72,8 +76,12 @@ fn could_be_profile<V: StateView>(
         return Ok(false);
     };
     let viewers = parent.settings.governance.roles.get(&Role::Viewer);
-    let has_viewers = viewers.into_iter().flatten().any(|it| *it != Principal::courier());
+    let has_viewers = viewers.into_iter().flatten().any(|it| *it != Principal::operator());
     Ok(has_viewers
         && is_protected(ancestors, context.cluster()?)
-        && !context.view.list_keys(&parent.path, 1).map_err(Stop::Fault)?.is_empty())
+        && !context
+            .view
+            .list_keys(&parent.path, 1)
+            .map_err(ApplyError::Storage)?
+            .is_empty())
 }

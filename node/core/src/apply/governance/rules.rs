@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::access::{Action, Role};
-use crate::apply::context::{Context, Lineage, Step, Stop, check_length, invalid};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_length, invalid_field};
 use crate::audit::AuditChange;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
 use crate::identity::Identity;
@@ -12,19 +12,19 @@ use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::{
     Channels, ConfigNamespace, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RoleAssignments,
-    RollbackMode, SchemaBinding, SchemaReference, WarningMode, Workflow, each, effective_channels, effective_retention,
-    effective_workflow, governance_digest, may,
+    RollbackMode, SchemaBinding, SchemaReference, WarningMode, Workflow, effective_channels, effective_retention,
+    effective_workflow, governance_digest, is_authorized, iter_lineage,
 };
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::safeguards::{GOVERNED_SAFEGUARDS, MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, Safeguards};
 use crate::schema::max_schema_bytes;
-use crate::schema_text::referenced;
+use crate::schema_text::load_referenced;
 use crate::state::StateView;
 use crate::webhook::WebhookTarget;
 
 /// A change of governance as the audit tells it, by digest of all its fields.
-pub(crate) fn change(before: Option<&NamespaceSettings>, after: &NamespaceSettings) -> AuditChange {
+pub(crate) fn settings_audit_change(before: Option<&NamespaceSettings>, after: &NamespaceSettings) -> AuditChange {
     AuditChange {
         previous_version: None,
         new_version: None,
@@ -34,10 +34,10 @@ pub(crate) fn change(before: Option<&NamespaceSettings>, after: &NamespaceSettin
 }
 
 /// The end of a namespace with these settings, as the audit tells it.
-pub(crate) fn ended(settings: &NamespaceSettings) -> AuditChange {
+pub(crate) fn deletion_audit_change(settings: &NamespaceSettings) -> AuditChange {
     AuditChange {
         new_digest: None,
-        ..change(Some(settings), settings)
+        ..settings_audit_change(Some(settings), settings)
     }
 }
 
@@ -77,13 +77,13 @@ pub(crate) fn check_settings<V: StateView>(
     let subjects = roles.values().map(std::collections::BTreeSet::len).sum::<usize>();
     if subjects > Governance::MAX_SUBJECTS {
         let limit = Governance::MAX_SUBJECTS;
-        return Err(invalid(
+        return Err(invalid_field(
             "roles",
             format!("{subjects} subjects given, the limit is {limit}"),
         ));
     }
     check_labels(labels, governs_safeguards(context))?;
-    WebhookTarget::check_all(webhooks).map_err(|error| invalid("webhooks", error.to_string()))?;
+    WebhookTarget::check_all(webhooks).map_err(|error| invalid_field("webhooks", error.to_string()))?;
     if let Some(SchemaBinding::Inline(text)) = schema {
         check_schema_length(context, "schema.inline", text)?;
     }
@@ -95,7 +95,7 @@ pub(crate) fn check_settings<V: StateView>(
 fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {
     check_length("freeze.reason", freeze.reason.as_deref(), Freeze::MAX_REASON_BYTES)?;
     match freeze.from.zip(freeze.until) {
-        Some((from, until)) if until <= from => Err(invalid(
+        Some((from, until)) if until <= from => Err(invalid_field(
             "freeze.until",
             format!("it must be later than freeze.from ({from})"),
         )),
@@ -105,16 +105,16 @@ fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {
 
 /// Refuses to keep fewer versions than the limit.
 pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) -> Result<(), Rejection> {
-    let least = HistoryRetention::LEAST_VERSIONS;
-    if retention.is_some_and(|retention| retention.versions < least) {
+    let min = HistoryRetention::MIN_VERSIONS;
+    if retention.is_some_and(|retention| retention.versions < min) {
         let field = format!("{field}.versions");
-        return Err(invalid(&field, format!("it must be at least {least}")));
+        return Err(invalid_field(&field, format!("it must be at least {min}")));
     }
     Ok(())
 }
 
 fn governs_safeguards<V: StateView>(context: &Context<'_, V>) -> bool {
-    let cluster = context.known_cluster();
+    let cluster = context.cluster_if_initialised();
     cluster.is_some_and(|cluster| cluster.version >= GOVERNED_SAFEGUARDS)
 }
 
@@ -130,15 +130,15 @@ pub(crate) fn safeguards<V: StateView>(context: &Context<'_, V>, settings: &Name
 fn check_labels(labels: &BTreeMap<String, String>, governs_safeguards: bool) -> Result<(), Rejection> {
     let (given, limit) = (labels.len(), NamespaceSettings::MAX_LABELS);
     if given > limit {
-        return Err(invalid("labels", format!("{given} given, the limit is {limit}")));
+        return Err(invalid_field("labels", format!("{given} given, the limit is {limit}")));
     }
     labels.iter().try_for_each(|(name, value)| {
         if name.is_empty() {
-            return Err(invalid("labels", "a name is empty"));
+            return Err(invalid_field("labels", "a name is empty"));
         }
         if governs_safeguards && name == SAFEGUARDS_LABEL {
             check_length("labels", Some(value), MAX_SAFEGUARDS_BYTES)?;
-            let reserved = |error| invalid("labels", format!("{name} is reserved for the operator: {error}"));
+            let reserved = |error| invalid_field("labels", format!("{name} is reserved for the operator: {error}"));
             return Safeguards::parse(value).map(drop).map_err(reserved);
         }
         check_length("labels", Some(name), NamespaceSettings::MAX_LABEL_NAME_BYTES)?;
@@ -152,9 +152,13 @@ pub(crate) fn check_new_schema<V: StateView>(
     actor: &Actor,
     before: Option<&Governance>,
     governance: &Governance,
-) -> Step<(), V> {
+) -> ApplyResult<(), V> {
     if let Some(reference) = governance.newly_bound(before)
-        && !may(each(&context.lineage(&reference.path)?), actor, Action::ReadPublished)
+        && !is_authorized(
+            iter_lineage(&context.lineage(&reference.path)?),
+            actor,
+            Action::ReadPublished,
+        )
     {
         Err(schema_not_found(reference))?;
     }
@@ -162,11 +166,11 @@ pub(crate) fn check_new_schema<V: StateView>(
         check_references(context, actor, text)?;
     }
     if let Some(reference) = governance.newly_bound(before)
-        && let Some(stored) = context.view.schema(reference).map_err(Stop::Fault)?
+        && let Some(stored) = context.view.schema(reference).map_err(ApplyError::Storage)?
     {
         check_references(context, actor, &stored.text)?;
     }
-    check_schema(context, governance)
+    check_schema_exists(context, governance)
 }
 
 /// Refuses a schema that is too large for the version of the cluster.
@@ -180,21 +184,29 @@ pub(crate) fn check_schema_length<V: StateView>(
 }
 
 /// Refuses a schema that refers to a stored one that is missing or that `actor` may not read.
-pub(crate) fn check_references<V: StateView>(context: &Context<'_, V>, actor: &Actor, text: &str) -> Step<(), V> {
+pub(crate) fn check_references<V: StateView>(
+    context: &Context<'_, V>,
+    actor: &Actor,
+    text: &str,
+) -> ApplyResult<(), V> {
     if context.cluster()?.version < 2 {
         return Ok(());
     }
-    let read = |reference: &SchemaReference| -> Step<Option<String>, V> {
-        if !may(each(&context.lineage(&reference.path)?), actor, Action::ReadPublished) {
+    let read = |reference: &SchemaReference| -> ApplyResult<Option<String>, V> {
+        if !is_authorized(
+            iter_lineage(&context.lineage(&reference.path)?),
+            actor,
+            Action::ReadPublished,
+        ) {
             return Ok(None);
         }
         Ok(context
             .view
             .schema(reference)
-            .map_err(Stop::Fault)?
+            .map_err(ApplyError::Storage)?
             .map(|stored| stored.text))
     };
-    referenced(text, read)??;
+    load_referenced(text, read)??;
     Ok(())
 }
 
@@ -206,9 +218,12 @@ fn schema_not_found(reference: &SchemaReference) -> Rejection {
 }
 
 /// Refuses a binding to a revision that is not there.
-pub(crate) fn check_schema<V: StateView>(context: &Context<'_, V>, governance: &Governance) -> Step<(), V> {
+pub(crate) fn check_schema_exists<V: StateView>(
+    context: &Context<'_, V>,
+    governance: &Governance,
+) -> ApplyResult<(), V> {
     match &governance.schema {
-        Some(SchemaBinding::Stored(reference)) => match context.view.schema(reference).map_err(Stop::Fault)? {
+        Some(SchemaBinding::Stored(reference)) => match context.view.schema(reference).map_err(ApplyError::Storage)? {
             Some(_) => Ok(()),
             None => Err(schema_not_found(reference))?,
         },
@@ -223,46 +238,49 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Reje
         .channels
         .is_some_and(|channels| !channels.kubernetes && !channels.http)
     {
-        return Err(invalid(&format!("{field}.channels"), "at least one must be open"));
+        return Err(invalid_field(&format!("{field}.channels"), "at least one must be open"));
     }
     if workflow.max_keys_per_request == Some(0) {
-        return Err(invalid(&format!("{field}.maxKeysPerRequest"), "it must be 1 or more"));
+        return Err(invalid_field(
+            &format!("{field}.maxKeysPerRequest"),
+            "it must be 1 or more",
+        ));
     }
     if workflow.longest_undo_window() > Workflow::MAX_UNDO_WINDOW {
         let detail = format!("it must be at most {}", Workflow::MAX_UNDO_WINDOW);
-        return Err(invalid(&format!("{field}.maxUndoWindow"), detail));
+        return Err(invalid_field(&format!("{field}.maxUndoWindow"), detail));
     }
     if workflow.default_undo_window > Some(workflow.longest_undo_window()) {
         let detail = format!("it must be at most maxUndoWindow ({})", workflow.longest_undo_window());
-        return Err(invalid(&format!("{field}.defaultUndoWindow"), detail));
+        return Err(invalid_field(&format!("{field}.defaultUndoWindow"), detail));
     }
     if (1..=limit).contains(&workflow.min_approvers) {
         return Ok(());
     }
     let detail = format!("{} given, it must be 1 to {limit}", workflow.min_approvers);
-    Err(invalid(&format!("{field}.minApprovers"), detail))
+    Err(invalid_field(&format!("{field}.minApprovers"), detail))
 }
 
 /// A namespace may tighten the floor of its ancestors (nearest first), never loosen it; and it leaves each one below a channel.
-pub(crate) fn check_workflow_fits<V: StateView>(
+pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
     context: &Context<'_, V>,
     path: &NamespacePath,
     workflow: Option<Workflow>,
     ancestors: &Lineage,
-) -> Step<(), V> {
+) -> ApplyResult<(), V> {
     check_floor(workflow, ancestors)?;
     let Some(open) = workflow.and_then(|workflow| workflow.channels) else {
         return Ok(());
     };
-    for below in context.view.namespaces_below(path).map_err(Stop::Fault)? {
+    for below in context.view.namespaces_below(path).map_err(ApplyError::Storage)? {
         let lineage = context.lineage(&below.path)?;
         let own = below.own_workflow().and_then(|workflow| workflow.channels);
         // Where nobody has said anything yet, the one that it is managed from is open, and what is said now would change it.
-        let is_unsaid = effective_workflow(each(&lineage)).channels.is_none();
-        let own = own.or_else(|| is_unsaid.then(|| effective_channels(each(&lineage))));
+        let is_unset = effective_workflow(iter_lineage(&lineage)).channels.is_none();
+        let own = own.or_else(|| is_unset.then(|| effective_channels(iter_lineage(&lineage))));
         if own.is_some_and(|own| !((own.kubernetes && open.kubernetes) || (own.http && open.http))) {
             let detail = format!("none would be left open in {}; change its channels first", below.path);
-            Err(invalid("workflow.channels", detail))?;
+            Err(invalid_field("workflow.channels", detail))?;
         }
     }
     Ok(())
@@ -272,7 +290,7 @@ fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Re
     let Some(own) = workflow else {
         return Ok(());
     };
-    for ancestor in each(ancestors) {
+    for ancestor in iter_lineage(ancestors) {
         let Some(floor) = ancestor.own_workflow() else {
             continue;
         };
@@ -280,8 +298,8 @@ fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Re
             return Err(below_floor("workflow.requireApproval", "true", &ancestor.path));
         }
         if own.min_approvers < floor.min_approvers {
-            let least = floor.min_approvers.to_string();
-            return Err(below_floor("workflow.minApprovers", &least, &ancestor.path));
+            let min = floor.min_approvers.to_string();
+            return Err(below_floor("workflow.minApprovers", &min, &ancestor.path));
         }
         if floor.publish == Some(PublishMode::Manual) && own.publish == Some(PublishMode::Automatic) {
             return Err(below_floor("workflow.publish", "manual", &ancestor.path));
@@ -295,13 +313,13 @@ fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Re
         if floor.denies_warnings() && own.warnings == Some(WarningMode::Warn) {
             return Err(below_floor("workflow.warnings", "deny", &ancestor.path));
         }
-        if let Some(most) = floor
+        if let Some(max) = floor
             .max_keys_per_request
-            .filter(|most| own.max_keys_per_request > Some(*most))
+            .filter(|max| own.max_keys_per_request > Some(*max))
         {
             return Err(below_floor(
                 "workflow.maxKeysPerRequest",
-                &most.to_string(),
+                &max.to_string(),
                 &ancestor.path,
             ));
         }
@@ -310,14 +328,14 @@ fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Re
             ("defaultUndoWindow", own.default_undo_window),
         ] {
             if own > Some(floor.longest_undo_window()) {
-                let most = floor.longest_undo_window().to_string();
-                return Err(below_floor(&format!("workflow.{field}"), &most, &ancestor.path));
+                let max = floor.longest_undo_window().to_string();
+                return Err(below_floor(&format!("workflow.{field}"), &max, &ancestor.path));
             }
         }
-        let (Some(open), Some(wanted)) = (floor.channels, own.channels) else {
+        let (Some(open), Some(requested)) = (floor.channels, own.channels) else {
             continue;
         };
-        if (wanted.kubernetes && !open.kubernetes) || (wanted.http && !open.http) {
+        if (requested.kubernetes && !open.kubernetes) || (requested.http && !open.http) {
             return Err(below_floor("workflow.channels", "what is open there", &ancestor.path));
         }
     }
@@ -333,7 +351,7 @@ fn below_floor(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection 
 }
 
 /// Everything by which a change of `old` to `new` loosens governance. `ancestors` are those of the namespace.
-pub(crate) fn loosens<V: StateView>(
+pub(crate) fn find_loosenings<V: StateView>(
     context: &Context<'_, V>,
     old: &ConfigNamespace,
     new: &NamespaceSettings,
@@ -341,36 +359,37 @@ pub(crate) fn loosens<V: StateView>(
 ) -> Result<Vec<Loosening>, Rejection> {
     let weakened = safeguards(context, &old.settings).weakened_by(&safeguards(context, new));
     let (before, new) = (&old.settings.governance, &new.governance);
-    let mut renewed = old.clone();
-    renewed.settings.governance.workflow = new.workflow;
-    renewed.settings.governance.history_retention = new.history_retention;
-    let lineage = |own| std::iter::once(own).chain(each(ancestors));
+    let mut updated = old.clone();
+    updated.settings.governance.workflow = new.workflow;
+    updated.settings.governance.history_retention = new.history_retention;
+    let lineage = |own| std::iter::once(own).chain(iter_lineage(ancestors));
     let inherits =
         (before.inherit != new.inherit).then(|| format!("inherit changes from {} to {}", before.inherit, new.inherit));
-    let (was, becomes) = (effective_workflow(lineage(old)), effective_workflow(lineage(&renewed)));
-    let were = effective_channels(lineage(old));
-    let are = match (was.channels, becomes.channels) {
-        (Some(_) | None, Some(are)) => are,
-        (None, None) => were,
+    let (old_workflow, new_workflow) = (effective_workflow(lineage(old)), effective_workflow(lineage(&updated)));
+    let old_channels = effective_channels(lineage(old));
+    let new_channels = match (old_workflow.channels, new_workflow.channels) {
+        (Some(_) | None, Some(new_channels)) => new_channels,
+        (None, None) => old_channels,
         // Where nothing is said, whoever manages a namespace decides: an object that adopts this one, or one below.
         (Some(_), None) => Channels::BOTH,
     };
-    let workflow = looser_workflow(was, becomes, context.cluster()?).chain(opened_channels(were, are));
-    let workflow = said_of("workflow", new.workflow.is_some(), workflow);
-    let retention = looser_retention(
+    let workflow = workflow_loosenings(old_workflow, new_workflow, context.cluster()?)
+        .chain(opened_channels(old_channels, new_channels));
+    let workflow = describe_field_change("workflow", new.workflow.is_some(), workflow);
+    let retention = retention_loosening(
         effective_retention(lineage(old)),
-        effective_retention(lineage(&renewed)),
+        effective_retention(lineage(&updated)),
     );
-    let retention = said_of(
+    let retention = describe_field_change(
         "historyRetention",
         new.history_retention.is_some(),
         retention.into_iter(),
     );
-    let roles = wider_roles(&before.roles, &new.roles).into_iter();
+    let roles = role_loosenings(&before.roles, &new.roles).into_iter();
     let lines = roles.chain(inherits).chain(workflow).chain(retention);
     Ok(lines
-        .map(Loosening::said)
-        .chain(looser_schema(before.schema.as_ref(), new.schema.as_ref()))
+        .map(Loosening::new)
+        .chain(schema_loosening(before.schema.as_ref(), new.schema.as_ref()))
         .chain(lifted_freeze(before.freeze.as_ref(), new.freeze.as_ref(), context.time))
         .chain(weakened)
         .collect())
@@ -379,16 +398,16 @@ pub(crate) fn loosens<V: StateView>(
 fn lifted_freeze(before: Option<&Freeze>, after: Option<&Freeze>, now: Timestamp) -> Option<Loosening> {
     before.filter(|before| before.is_lifted_by(after, now))?;
     Some(match after {
-        Some(after) => Loosening::of_text("freeze is shortened", &(after.from, after.until)),
-        None => Loosening::said("freeze is lifted early".to_owned()),
+        Some(after) => Loosening::with_content("freeze is shortened", &(after.from, after.until)),
+        None => Loosening::new("freeze is lifted early".to_owned()),
     })
 }
 
 /// What `lines` say, in the words of the one who writes the field. Who takes it away says nothing of what is inherited then, which
 /// may change while others decide.
-fn said_of(field: &str, is_there: bool, lines: impl Iterator<Item = String>) -> Vec<String> {
+fn describe_field_change(field: &str, is_set: bool, lines: impl Iterator<Item = String>) -> Vec<String> {
     let lines: Vec<String> = lines.collect();
-    if is_there || lines.is_empty() {
+    if is_set || lines.is_empty() {
         return lines;
     }
     vec![format!("{field} is taken away")]
@@ -396,53 +415,60 @@ fn said_of(field: &str, is_there: bool, lines: impl Iterator<Item = String>) -> 
 
 /// How the workflow of a new namespace would be looser than what it would inherit; the floors are checked elsewhere.
 pub(crate) fn looser_than_inherited(new: &Governance, ancestors: &Lineage, cluster: &ClusterRecord) -> Option<String> {
-    let was = effective_workflow(each(ancestors));
-    let becomes = new.workflow.map_or(was, |own| own.stricter(was));
-    let opens = match (was.channels, becomes.channels) {
-        (Some(were), Some(are)) => opened_channels(were, are).next(),
+    let inherited = effective_workflow(iter_lineage(ancestors));
+    let effective = new.workflow.map_or(inherited, |own| own.stricter(inherited));
+    let opens = match (inherited.channels, effective.channels) {
+        (Some(old_channels), Some(new_channels)) => opened_channels(old_channels, new_channels).next(),
         // Nothing was open before; both is more than the one where it will be managed from.
-        (None, Some(are)) => (are.kubernetes && are.http)
+        (None, Some(new_channels)) => (new_channels.kubernetes && new_channels.http)
             .then(|| "workflow.channels opens more than where it is managed from".to_owned()),
         (Some(_) | None, None) => None,
     };
-    looser_workflow(was, becomes, cluster).next().or(opens).or_else(|| {
-        new.workflow
-            .filter(|own| own.rollback == Some(RollbackMode::Instant) && !was.rolls_back_at_once())
-            .map(|_| "workflow.rollback becomes instant".to_owned())
-    })
+    workflow_loosenings(inherited, effective, cluster)
+        .next()
+        .or(opens)
+        .or_else(|| {
+            new.workflow
+                .filter(|own| own.rollback == Some(RollbackMode::Instant) && !inherited.allows_instant_rollback())
+                .map(|_| "workflow.rollback becomes instant".to_owned())
+        })
 }
 
-fn looser_workflow(was: Workflow, becomes: Workflow, cluster: &ClusterRecord) -> impl Iterator<Item = String> + use<> {
-    let (from, to) = (was.min_approvers, becomes.min_approvers);
-    let is_unreviewed = was.require_approval && !becomes.require_approval;
-    let is_automatic = was.waits_for_publisher() && !becomes.waits_for_publisher();
-    let is_instant = !was.rolls_back_at_once() && becomes.rolls_back_at_once();
-    let is_unsaid = was.rollback == Some(RollbackMode::Reviewed) && becomes.rollback.is_none();
-    let most_keys = |workflow: Workflow| workflow.max_keys_per_request.map_or(usize::MAX, usize::from);
-    let more_keys = match becomes.max_keys_per_request {
-        Some(most) => format!("workflow.maxKeysPerRequest rises to {most}"),
+fn workflow_loosenings(
+    before: Workflow,
+    after: Workflow,
+    cluster: &ClusterRecord,
+) -> impl Iterator<Item = String> + use<> {
+    let (from, to) = (before.min_approvers, after.min_approvers);
+    let is_unreviewed = before.require_approval && !after.require_approval;
+    let is_automatic = before.waits_for_publisher() && !after.waits_for_publisher();
+    let is_instant = !before.allows_instant_rollback() && after.allows_instant_rollback();
+    let is_unset = before.rollback == Some(RollbackMode::Reviewed) && after.rollback.is_none();
+    let max_keys = |workflow: Workflow| workflow.max_keys_per_request.map_or(usize::MAX, usize::from);
+    let more_keys = match after.max_keys_per_request {
+        Some(max) => format!("workflow.maxKeysPerRequest rises to {max}"),
         None => "workflow.maxKeysPerRequest is removed".to_owned(),
     };
-    let undo_window = becomes.longest_undo_window();
+    let undo_window = after.longest_undo_window();
     let looser = [
-        (most_keys(becomes) > most_keys(was)).then_some(more_keys),
+        (max_keys(after) > max_keys(before)).then_some(more_keys),
         is_unreviewed.then(|| "workflow.requireApproval is switched off".to_owned()),
         (to < from).then(|| format!("workflow.minApprovers goes from {from} to {to}")),
         is_automatic.then(|| "workflow.publish becomes automatic".to_owned()),
         is_instant.then(|| "workflow.rollback becomes instant".to_owned()),
-        is_unsaid.then(|| "workflow.rollback may be instant below".to_owned()),
-        (was.denies_warnings() && !becomes.denies_warnings()).then(|| "workflow.warnings becomes warn".to_owned()),
-        (undo_window > was.longest_undo_window()).then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
-        (cluster.protects_inherited(was) && !cluster.protects_inherited(becomes))
+        is_unset.then(|| "workflow.rollback may be instant below".to_owned()),
+        (before.denies_warnings() && !after.denies_warnings()).then(|| "workflow.warnings becomes warn".to_owned()),
+        (undo_window > before.longest_undo_window()).then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
+        (cluster.protects_inherited(before) && !cluster.protects_inherited(after))
             .then(|| "workflow.protectInherited is turned off".to_owned()),
     ];
     looser.into_iter().flatten()
 }
 
-fn opened_channels(were: Channels, are: Channels) -> impl Iterator<Item = String> {
+fn opened_channels(before: Channels, after: Channels) -> impl Iterator<Item = String> {
     let opened = [
-        (are.kubernetes && !were.kubernetes).then_some("kubernetes"),
-        (are.http && !were.http).then_some("http"),
+        (after.kubernetes && !before.kubernetes).then_some("kubernetes"),
+        (after.http && !before.http).then_some("http"),
     ];
     opened
         .into_iter()
@@ -451,16 +477,16 @@ fn opened_channels(were: Channels, are: Channels) -> impl Iterator<Item = String
 }
 
 /// Whether another schema asks for less cannot be told from its text, so every change of one that holds may.
-fn looser_schema(before: Option<&SchemaBinding>, after: Option<&SchemaBinding>) -> Option<Loosening> {
+fn schema_loosening(before: Option<&SchemaBinding>, after: Option<&SchemaBinding>) -> Option<Loosening> {
     match (before, after) {
-        (Some(before), Some(after)) if before != after => Some(Loosening::of_text("schema is another one", after)),
-        (Some(_), None) => Some(Loosening::said("schema is taken away".to_owned())),
+        (Some(before), Some(after)) if before != after => Some(Loosening::with_content("schema is another one", after)),
+        (Some(_), None) => Some(Loosening::new("schema is taken away".to_owned())),
         (Some(_), Some(_)) | (None, Some(_) | None) => None,
     }
 }
 
 /// What holds for a namespace gets shorter; none is for ever.
-pub(crate) fn looser_retention(before: Option<HistoryRetention>, after: Option<HistoryRetention>) -> Option<String> {
+pub(crate) fn retention_loosening(before: Option<HistoryRetention>, after: Option<HistoryRetention>) -> Option<String> {
     let after = after?;
     let is_shorter = before.is_none_or(|before| after.versions < before.versions || after.days < before.days);
     let HistoryRetention { versions, days } = after;
@@ -468,18 +494,18 @@ pub(crate) fn looser_retention(before: Option<HistoryRetention>, after: Option<H
 }
 
 /// Each subject that gains a role, the strongest roles first; none when roles only shrink.
-fn wider_roles(before: &RoleAssignments, after: &RoleAssignments) -> Vec<String> {
-    let before = strongest_of_each(before);
+fn role_loosenings(before: &RoleAssignments, after: &RoleAssignments) -> Vec<String> {
+    let before = strongest_role_by_subject(before);
     let gains = |(subject, role): &(&Principal, Role)| before.get(subject).is_none_or(|was| was < role);
-    let mut wider: Vec<_> = strongest_of_each(after).into_iter().filter(gains).collect();
+    let mut wider: Vec<_> = strongest_role_by_subject(after).into_iter().filter(gains).collect();
     wider.sort_by_key(|(_, role)| Reverse(*role));
-    let said = wider
+    let lines = wider
         .into_iter()
         .map(|(subject, role)| format!("{subject} becomes {role}"));
-    said.collect()
+    lines.collect()
 }
 
-fn strongest_of_each(roles: &RoleAssignments) -> BTreeMap<&Principal, Role> {
+fn strongest_role_by_subject(roles: &RoleAssignments) -> BTreeMap<&Principal, Role> {
     let mut strongest = BTreeMap::new();
     // Roles come weakest first, so that the strongest one stays.
     for (role, subjects) in roles {
@@ -489,7 +515,7 @@ fn strongest_of_each(roles: &RoleAssignments) -> BTreeMap<&Principal, Role> {
 }
 
 /// A loosening that this person may not decide alone.
-pub(crate) fn loosening(detail: String) -> Rejection {
+pub(crate) fn loosening_needs_approval(detail: String) -> Rejection {
     Rejection::LooseningNeedsApproval { detail }
 }
 
@@ -503,7 +529,7 @@ pub(crate) fn check_root_admins<'a>(
     let given = admins.len();
     let limit = ClusterGovernance::MAX_ROOT_ADMINS;
     if !(1..=limit).contains(&given) {
-        return Err(invalid(
+        return Err(invalid_field(
             field,
             format!("{given} admins of / given, 1 to {limit} are needed"),
         ));
@@ -512,7 +538,7 @@ pub(crate) fn check_root_admins<'a>(
         let detail = "only machines given, which cannot approve: add a person or a group of people";
         let reason = identity.preset.and_then(|_| identity.explain_non_person(admins));
         let reason = reason.map(|reason| format!(". {reason}")).unwrap_or_default();
-        return Err(invalid(field, format!("{detail}{reason}")));
+        return Err(invalid_field(field, format!("{detail}{reason}")));
     }
     Ok(())
 }

@@ -1,14 +1,14 @@
 //! Whether enough people have agreed, by the policy and the roles of now, and whether what they agreed to still fits.
 
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Lineage, Step, Stop, check_names_no_namespace};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace};
 use crate::apply::governance::base::content_digest;
-use crate::apply::journal::{Journal, Transition};
-use crate::apply::steps::step;
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::steps::new_step;
 use crate::audit::AuditAction;
 use crate::effect::Effect;
 use crate::ids::NamespacePath;
-use crate::namespace::{each, effective_workflow};
+use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestSpec, RequestState, StepKind, Subject};
@@ -18,7 +18,7 @@ use crate::state::{Change, StateView};
 use super::review::Review;
 
 /// What the approvals of a request come to.
-pub(crate) struct Decided {
+pub(crate) struct Tally {
     /// Those that count.
     pub(crate) approvals: Approvals,
     /// True if enough is not the end of it.
@@ -26,35 +26,37 @@ pub(crate) struct Decided {
 }
 
 /// Counts the approvals of `request`. The policy at submission and the one now must both be met: the stricter is kept.
-pub(crate) fn decide<V: StateView>(
+pub(crate) fn tally_approvals<V: StateView>(
     context: &Context<'_, V>,
     request: &mut PublishRequest,
     lineage: &Lineage,
     effect: Option<&Effect>,
-) -> Step<Decided, V> {
+) -> ApplyResult<Tally, V> {
     if let Some(effect) = effect {
         request.raise_requirements(effect, context.cluster()?);
     }
     let approvals = approvals(request, lineage, &context.cluster()?.identity);
     request.required_approvals = approvals.required;
     let waits_for_publisher = match request.subject {
-        Subject::Key(_) => request.waits_for_publisher || effective_workflow(each(lineage)).waits_for_publisher(),
+        Subject::Key(_) => {
+            request.waits_for_publisher || effective_workflow(iter_lineage(lineage)).waits_for_publisher()
+        }
         Subject::Governance(_) => false,
     };
-    Ok(Decided {
+    Ok(Tally {
         approvals,
         waits_for_publisher,
     })
 }
 
 /// Those whose approval of `request` counts now; refuses it if they are too few.
-pub(crate) fn enough_approvers<V: StateView>(
+pub(crate) fn require_approvals<V: StateView>(
     context: &Context<'_, V>,
     request: &mut PublishRequest,
     lineage: &Lineage,
     effect: Option<&Effect>,
-) -> Step<Vec<Principal>, V> {
-    let approvals = decide(context, request, lineage, effect)?.approvals;
+) -> ApplyResult<Vec<Principal>, V> {
+    let approvals = tally_approvals(context, request, lineage, effect)?.approvals;
     if !approvals.are_enough() {
         Err(Rejection::NotEnoughApprovals {
             counted: u8::try_from(approvals.approvers.len()).unwrap_or(u8::MAX),
@@ -66,16 +68,16 @@ pub(crate) fn enough_approvers<V: StateView>(
 }
 
 /// Why the request does not fit any more; none while its base and the values that it reveals are what they were.
-pub(crate) fn check_base<V: StateView>(
+pub(crate) fn stale_reason<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
     effect: Option<&Effect>,
-) -> Step<Option<String>, V> {
-    let moved = check_own_base(context, request)?;
-    Ok(moved.or_else(|| effect.and_then(|effect| outdated_reveal(request, effect))))
+) -> ApplyResult<Option<String>, V> {
+    let moved = stale_base_reason(context, request)?;
+    Ok(moved.or_else(|| effect.and_then(|effect| stale_reveal_reason(request, effect))))
 }
 
-fn outdated_reveal(request: &PublishRequest, effect: &Effect) -> Option<String> {
+fn stale_reveal_reason(request: &PublishRequest, effect: &Effect) -> Option<String> {
     if let Some(key) = request.outdated_reveals(effect).next() {
         return Some(format!(
             "deleting {key} would now reveal another value than at submission"
@@ -86,15 +88,15 @@ fn outdated_reveal(request: &PublishRequest, effect: &Effect) -> Option<String> 
 }
 
 /// Why the namespace is not at the content revision that `spec` expects; none if it is, or if none is expected.
-pub(crate) fn moved_revision<V: StateView>(
+pub(crate) fn revision_mismatch<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     spec: &RequestSpec,
-) -> Step<Option<Rejection>, V> {
+) -> ApplyResult<Option<Rejection>, V> {
     let Some(expected) = spec.expected_revision else {
         return Ok(None);
     };
-    let actual = context.view.content_revision(namespace).map_err(Stop::Fault)?;
+    let actual = context.view.content_revision(namespace).map_err(ApplyError::Storage)?;
     Ok((actual != expected).then(|| Rejection::RevisionMismatch {
         what: format!("the content of {namespace}"),
         actual,
@@ -102,13 +104,16 @@ pub(crate) fn moved_revision<V: StateView>(
     }))
 }
 
-fn check_own_base<V: StateView>(context: &Context<'_, V>, request: &PublishRequest) -> Step<Option<String>, V> {
+fn stale_base_reason<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+) -> ApplyResult<Option<String>, V> {
     let base = request.base_version;
     match &request.subject {
         Subject::Key(spec) => {
             for change in request.changes() {
                 let (key, base) = (change.key, change.base_version);
-                check_names_no_namespace(context, &request.namespace, key)?;
+                check_key_is_not_namespace(context, &request.namespace, key)?;
                 let last = context.last_version(&request.namespace, key)?;
                 if last != base {
                     let of_key = if request.is_set() {
@@ -121,7 +126,7 @@ fn check_own_base<V: StateView>(context: &Context<'_, V>, request: &PublishReque
                     )));
                 }
             }
-            let moved = moved_revision(context, &request.namespace, spec)?;
+            let moved = revision_mismatch(context, &request.namespace, spec)?;
             Ok(moved.map(|_| "the request is about the whole namespace, and other keys have changed since".to_owned()))
         }
         Subject::Governance(change) => {
@@ -139,23 +144,26 @@ fn check_own_base<V: StateView>(context: &Context<'_, V>, request: &PublishReque
 }
 
 /// The base moved: approving what nobody compared with it would lose an update.
-pub(crate) fn supersede<V: StateView>(context: &Context<'_, V>, review: Review<'_>, note: &str) -> Accepted {
+pub(crate) fn supersede<V: StateView>(context: &Context<'_, V>, review: Review<'_>, note: &str) -> StateUpdate {
     let groups = review.groups();
     let Review {
         mut request, reviewer, ..
     } = review;
     request.state = RequestState::Superseded;
-    request
-        .steps
-        .push(step(context, StepKind::Superseded, reviewer.principal(), Some(note)));
+    request.steps.push(new_step(
+        context,
+        StepKind::Superseded,
+        reviewer.principal(),
+        Some(note),
+    ));
     let mut journal = Journal::new(context);
-    let transition = Transition::new(AuditAction::RequestSuperseded, reviewer.principal(), &request.namespace);
+    let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, reviewer.principal(), &request.namespace);
     journal.record(
-        transition
-            .by(&reviewer, groups)
-            .of_request(&request)
+        event
+            .caller(&reviewer, groups)
+            .for_request(&request)
             .comment(Some(note)),
     );
     journal.put(Change::PutRequest(Box::new(request.clone())));
-    journal.accept(Outcome::Request(Box::new(request)))
+    journal.finish(Outcome::Request(Box::new(request)))
 }

@@ -2,11 +2,13 @@
 
 use crate::access::Action;
 use crate::apply::caller::Caller;
-use crate::apply::context::{Context, Lineage, Step, granting_groups, invalid};
-use crate::apply::governance::enact::{self, Enacted};
-use crate::apply::journal::{Journal, Transition};
-use crate::apply::steps::step;
-use crate::apply::validation::{Judged, check, check_governance, check_protected, rules_of};
+use crate::apply::context::{ApplyResult, Context, Lineage, granting_groups, invalid_field};
+use crate::apply::governance::enact::{self, GovernanceAudit};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::steps::new_step;
+use crate::apply::validation::{
+    ValidationTarget, check_governance_verdict, check_protected, check_verdict, rules_for_key,
+};
 use crate::audit::{AuditAction, AuditChange};
 use crate::effect::Effect;
 use crate::outcome::Rejection;
@@ -19,7 +21,7 @@ use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
 use super::opening::applied_spec;
-use super::publish::{NewVersion, check_not_final, publish};
+use super::publish::{NewVersion, check_not_final, publish_version};
 use super::spec::check_key_count;
 
 /// In whose name a request is carried out.
@@ -28,40 +30,40 @@ pub(crate) enum Publisher<'a> {
     /// That of the last approver; how they approved is said by the event of their approval.
     LastApprover(&'a Principal),
     /// That of someone who publishes by hand and may say why.
-    ByHand(&'a Caller, Option<&'a str>),
+    Manual(&'a Caller, Option<&'a str>),
 }
 
 impl<'a> Publisher<'a> {
     fn principal(self) -> &'a Principal {
         match self {
             Self::LastApprover(principal) => principal,
-            Self::ByHand(caller, _) => caller.principal(),
+            Self::Manual(caller, _) => caller.principal(),
         }
     }
 
-    fn step<V: StateView>(self, context: &Context<'_, V>) -> RequestStep {
+    fn published_step<V: StateView>(self, context: &Context<'_, V>) -> RequestStep {
         let comment = match self {
             Self::LastApprover(_) => None,
-            Self::ByHand(_, comment) => comment,
+            Self::Manual(_, comment) => comment,
         };
-        step(context, StepKind::Published, self.principal(), comment)
+        new_step(context, StepKind::Published, self.principal(), comment)
     }
 
     /// `action` on what `request` is about, as the audit tells it.
-    fn transition(self, action: AuditAction, request: &PublishRequest, lineage: &Lineage) -> Transition {
-        let transition = Transition::new(action, self.principal(), &request.namespace).of_request(request);
+    fn audit_event(self, action: AuditAction, request: &PublishRequest, lineage: &Lineage) -> AuditEventBuilder {
+        let event = AuditEventBuilder::new(action, self.principal(), &request.namespace).for_request(request);
         match self {
-            Self::LastApprover(_) => transition,
-            Self::ByHand(caller, comment) => {
+            Self::LastApprover(_) => event,
+            Self::Manual(caller, comment) => {
                 let groups = granting_groups(&caller.actor, Action::Publish, lineage);
-                transition.by(caller, groups).comment(comment)
+                event.caller(caller, groups).comment(comment)
             }
         }
     }
 }
 
 /// A request that is approved and whose base has not moved.
-pub(crate) struct GoingLive<'a> {
+pub(crate) struct Publication<'a> {
     pub(crate) request: &'a mut PublishRequest,
     pub(crate) lineage: &'a Lineage,
     pub(crate) publisher: Publisher<'a>,
@@ -71,41 +73,45 @@ pub(crate) struct GoingLive<'a> {
 }
 
 /// Carries the request out.
-pub(crate) fn go_live<V: StateView>(
+pub(crate) fn publish_request<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
-    going: GoingLive<'_>,
-) -> Step<(), V> {
-    match &going.request.subject {
-        Subject::Key(_) => publish_keys(context, journal, going),
+    publication: Publication<'_>,
+) -> ApplyResult<(), V> {
+    match &publication.request.subject {
+        Subject::Key(_) => publish_keys(context, journal, publication),
         Subject::Governance(change) => {
             let change = change.clone();
-            enact(context, journal, going, &change)
+            apply_governance_change(context, journal, publication, &change)
         }
     }
 }
 
 /// Publishes every key of the request in this one log entry, or none of them.
-fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, going: GoingLive<'_>) -> Step<(), V> {
-    let GoingLive {
+fn publish_keys<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    publication: Publication<'_>,
+) -> ApplyResult<(), V> {
+    let Publication {
         request,
         lineage,
         publisher,
         approvers,
         verdict,
         effect,
-    } = going;
+    } = publication;
     let namespace = &request.namespace;
     check_key_count(lineage, request.effective_changes().count())?;
-    check(
+    check_verdict(
         context,
-        &Judged::of_request(context, request, lineage, effect)?,
+        &ValidationTarget::for_request(context, request, lineage, effect)?,
         verdict,
     )?;
     let (mut versions, mut changes) = (Vec::new(), Vec::new());
     for change in request.changes() {
-        let (key, rules) = (change.key, rules_of(verdict, change.key));
-        let is_sensitive = rules.hidden() || change.is_sensitive;
+        let (key, rules) = (change.key, rules_for_key(verdict, change.key));
+        let is_sensitive = rules.is_hidden() || change.is_sensitive;
         if change.is_unchanged {
             versions.push((change.base_version, is_sensitive));
             continue;
@@ -114,7 +120,7 @@ fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, g
             check_not_final(context, lineage, key)?;
             check_protected(&rules, key, value)?;
         }
-        let live = context.live(namespace, key)?;
+        let live = context.live_head(namespace, key)?;
         let new = NewVersion {
             namespace,
             key,
@@ -125,9 +131,9 @@ fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, g
             approvers: approvers.clone(),
             is_sensitive,
         };
-        let version = publish(context, journal, lineage, new)?;
+        let version = publish_version(context, journal, lineage, new)?;
         versions.push((version.number, is_sensitive));
-        changes.push(AuditChange::of_versions(live.as_ref(), &version));
+        changes.push(AuditChange::from_versions(live.as_ref(), &version));
     }
     for (index, (version, is_sensitive)) in versions.into_iter().enumerate() {
         request.set_published(index, version, is_sensitive);
@@ -141,66 +147,66 @@ fn publish_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, g
             .clone_from(effect.inherited());
     }
     request.state = RequestState::Published;
-    request.steps.push(publisher.step(context));
+    request.steps.push(publisher.published_step(context));
     journal.put_all(applied_spec(request));
-    let transition = publisher.transition(AuditAction::ConfigPublished, request, lineage);
+    let event = publisher.audit_event(AuditAction::ConfigPublished, request, lineage);
     for ((position, requested), change) in (1..).zip(request.effective_changes()).zip(changes) {
-        journal.record(transition.clone().of_change(&requested, position).change(change));
+        journal.record(event.clone().for_change(&requested, position).change(change));
     }
-    journal.list_for_descendants(effect);
-    journal.tell(context, lineage, told(request.operation()))
+    journal.index_for_descendants(effect);
+    journal.enqueue_webhooks(context, lineage, webhook_event(request.operation()))
 }
 
-fn told(operation: Operation) -> WebhookEvent {
+fn webhook_event(operation: Operation) -> WebhookEvent {
     match operation {
         Operation::Put | Operation::Delete | Operation::Govern => WebhookEvent::Published,
         Operation::Rollback => WebhookEvent::RolledBack,
     }
 }
 
-fn enact<V: StateView>(
+fn apply_governance_change<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
-    going: GoingLive<'_>,
+    publication: Publication<'_>,
     change: &GovernanceChange,
-) -> Step<(), V> {
-    let GoingLive {
+) -> ApplyResult<(), V> {
+    let Publication {
         request,
         lineage,
         publisher,
         approvers: _,
         verdict,
         effect,
-    } = going;
-    check_governance(context, effect, verdict)?;
-    let namespace = lineage.first().ok_or_else(|| not_there(request))?;
+    } = publication;
+    check_governance_verdict(context, effect, verdict)?;
+    let namespace = lineage.first().ok_or_else(|| namespace_missing(request))?;
     let enacted = match change {
         GovernanceChange::Settings(change) => {
-            enact::settings(context, journal, namespace, &request.requested_by, change)?
+            enact::apply_settings(context, journal, namespace, &request.requested_by, change)?
         }
-        GovernanceChange::Entry { key, meta } => enact::entry(context, journal, namespace, key, meta)?,
-        GovernanceChange::Identity(identity) => enact::identity(context, journal, identity)?,
-        GovernanceChange::StampKey(key) => enact::stamp_key(context, journal, key)?,
+        GovernanceChange::Entry { key, meta } => enact::apply_entry_meta(context, journal, namespace, key, meta)?,
+        GovernanceChange::Identity(identity) => enact::apply_identity(context, journal, identity)?,
+        GovernanceChange::StampKey(key) => enact::apply_stamp_key(context, journal, key)?,
         GovernanceChange::Cluster(change) => {
-            enact::cluster(context, journal, namespace, &request.requested_by, change)?
+            enact::apply_cluster_governance(context, journal, namespace, &request.requested_by, change)?
         }
     };
     request.state = RequestState::Published;
-    request.steps.push(publisher.step(context));
-    let Enacted { action, change } = enacted;
-    let transition = publisher.transition(action, request, lineage);
-    journal.record(transition.change(change));
-    journal.list_for_descendants(effect);
+    request.steps.push(publisher.published_step(context));
+    let GovernanceAudit { action, change } = enacted;
+    let event = publisher.audit_event(action, request, lineage);
+    journal.record(event.change(change));
+    journal.index_for_descendants(effect);
     if effect.is_some_and(|effect| effect.own().changes().next().is_some()) {
         // As after a write: a restore or an undo that was made for the earlier values must notice.
         journal.put(Change::PutContentRevision {
             path: namespace.path.clone(),
-            revision: context.at.index,
+            revision: context.position.index,
         });
     }
     Ok(())
 }
 
-fn not_there(request: &PublishRequest) -> Rejection {
-    invalid("namespace", format!("{} is gone", request.namespace))
+fn namespace_missing(request: &PublishRequest) -> Rejection {
+    invalid_field("namespace", format!("{} is gone", request.namespace))
 }

@@ -1,19 +1,19 @@
 //! Makes a value live, or deletes it: the next version of its key, and the key's new head. Old versions may go.
 
-use crate::apply::context::{Context, Lineage, Step, Stop};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::journal::Journal;
 use crate::apply::validation::schema_revision;
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, EntryMeta, Version, VersionHead};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
-use crate::namespace::{HistoryRetention, each, effective_retention, inherited};
+use crate::namespace::{HistoryRetention, effective_retention, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::state::{Change, StateView};
 use crate::value::ConfigValue;
 
 /// Most versions that one publish drops, so that a new retention does not stop the log.
-const MAX_DROPPED: u64 = 16;
+const MAX_PRUNED_VERSIONS: u64 = 16;
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
 /// What goes live.
@@ -31,13 +31,13 @@ pub(crate) struct NewVersion<'a> {
 }
 
 /// Writes the version and makes it live. Numbers go up by one and are never given twice.
-pub(crate) fn publish<V: StateView>(
+pub(crate) fn publish_version<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     lineage: &Lineage,
     new: NewVersion<'_>,
-) -> Step<VersionHead, V> {
-    let before = context.entry_of(new.namespace, new.key, new.live)?;
+) -> ApplyResult<VersionHead, V> {
+    let before = context.entry_with_live_version(new.namespace, new.key, new.live)?;
     let (last, oldest, meta, noted) = before.map_or((0, 1, EntryMeta::default(), 0), |entry| {
         (
             entry.last_version,
@@ -56,7 +56,7 @@ pub(crate) fn publish<V: StateView>(
         published_by: new.published_by.clone(),
         request_id: new.request_id.cloned(),
         approvers: new.approvers,
-        position: context.at,
+        position: context.position,
         is_sensitive: new.is_sensitive,
         schema_revision: schema_revision(lineage),
     };
@@ -71,36 +71,36 @@ pub(crate) fn publish<V: StateView>(
     };
     let head = version.head();
     journal.put(Change::PutVersion(Box::new(version)));
-    if let Some(retention) = effective_retention(each(lineage)) {
-        drop_old_versions(context, journal, &mut entry, retention)?;
+    if let Some(retention) = effective_retention(iter_lineage(lineage)) {
+        prune_versions(context, journal, &mut entry, retention)?;
     }
     journal.put(Change::PutEntry(entry));
     journal.put(Change::PutContentRevision {
         path: new.namespace.clone(),
-        revision: context.at.index,
+        revision: context.position.index,
     });
-    drop_draft(context, journal, new.namespace, new.key, head.digest)?;
+    delete_published_draft(context, journal, new.namespace, new.key, head.digest)?;
     Ok(head)
 }
 
 /// Drops versions over both limits, oldest first. The new version is live, so the one before it is the last that stays.
-fn drop_old_versions<V: StateView>(
+fn prune_versions<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     entry: &mut ConfigEntry,
     retention: HistoryRetention,
-) -> Step<(), V> {
-    let kept = u64::from(retention.versions.max(HistoryRetention::LEAST_VERSIONS));
-    let newest_to_go = entry.last_version.saturating_sub(kept);
-    let end = newest_to_go.min(entry.oldest_version.saturating_add(MAX_DROPPED - 1));
-    let youngest = context.time.as_millis() - i64::from(retention.days) * MS_PER_DAY;
+) -> ApplyResult<(), V> {
+    let retained_count = u64::from(retention.versions.max(HistoryRetention::MIN_VERSIONS));
+    let newest_prunable = entry.last_version.saturating_sub(retained_count);
+    let end = newest_prunable.min(entry.oldest_version.saturating_add(MAX_PRUNED_VERSIONS - 1));
+    let cutoff = context.time.as_millis() - i64::from(retention.days) * MS_PER_DAY;
     while entry.oldest_version <= end {
         let number = entry.oldest_version;
         let found = context.view.version(&entry.namespace, &entry.key, number);
-        let is_young = found
-            .map_err(Stop::Fault)?
-            .is_some_and(|version| version.published_at.as_millis() > youngest);
-        if is_young {
+        let is_recent = found
+            .map_err(ApplyError::Storage)?
+            .is_some_and(|version| version.published_at.as_millis() > cutoff);
+        if is_recent {
             break;
         }
         if !entry.meta.pins.contains(&number) {
@@ -116,14 +116,14 @@ fn drop_old_versions<V: StateView>(
 }
 
 /// A draft that has become the version is no draft any more.
-fn drop_draft<V: StateView>(
+fn delete_published_draft<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     namespace: &NamespacePath,
     key: &ConfigKey,
     published: Option<Digest>,
-) -> Step<(), V> {
-    let draft = context.view.draft(namespace, key).map_err(Stop::Fault)?;
+) -> ApplyResult<(), V> {
+    let draft = context.view.draft(namespace, key).map_err(ApplyError::Storage)?;
     if draft.is_some_and(|draft| Some(draft.value.digest()) == published) {
         journal.put(Change::DeleteDraft {
             namespace: namespace.clone(),
@@ -138,11 +138,11 @@ pub(crate) fn check_not_final<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
     key: &ConfigKey,
-) -> Step<(), V> {
-    for ancestor in inherited(each(lineage)).skip(1) {
+) -> ApplyResult<(), V> {
+    for ancestor in inheritance_chain(iter_lineage(lineage)).skip(1) {
         let entry = context.described_entry(&ancestor.path, key)?;
-        let is_kept = entry.is_some_and(|entry| entry.meta.is_final && entry.live.is_some());
-        if is_kept {
+        let is_final = entry.is_some_and(|entry| entry.meta.is_final && entry.live.is_some());
+        if is_final {
             Err(Rejection::FinalKey {
                 key: key.clone(),
                 ancestor: ancestor.path.clone(),

@@ -6,10 +6,11 @@ use std::sync::Arc;
 use crate::access::Action;
 use crate::apply::caller::{Caller, check_channel, is_managed_from};
 use crate::apply::context::{
-    Context, Step, bound, check_length, check_may, granting_groups, invalid_stamp, same_digest,
+    ApplyResult, Context, authorize, check_digest_matches, check_length, check_stamp_field, granting_groups,
+    invalid_stamp,
 };
 use crate::apply::governance::identity::check_stays_a_person;
-use crate::apply::steps::step;
+use crate::apply::steps::new_step;
 use crate::digest::Digest;
 use crate::identity::Identity;
 use crate::ids::Timestamp;
@@ -18,7 +19,7 @@ use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::proposal::{AuthenticatedReview, Review as Given, ReviewRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState, Step as RequestStep, StepKind, Subject};
-use crate::reviewers::{contributed_as, has_approved, may_review, persons_of, review_action, told_from_the_others};
+use crate::reviewers::{check_distinguishable, contributed_as, has_approved, may_review, review_action, step_persons};
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
 
@@ -41,45 +42,45 @@ type Check = fn(&Review<'_>) -> Result<(), Rejection>;
 
 /// What must hold before an approval counts; the first refusal wins.
 const APPROVAL_CHECKS: &[Check] = &[
-    request_is_open,
-    reviewer_is_human,
-    reviewer_did_not_contribute,
-    reviewer_can_be_told_from_the_others,
-    digest_is_the_requests,
-    reviewer_may_review,
-    channel_is_open,
-    new_identity_keeps_the_reviewer,
+    check_request_is_open,
+    check_reviewer_is_human,
+    check_reviewer_is_not_contributor,
+    check_reviewer_is_distinguishable,
+    check_reviewed_digest,
+    check_reviewer_has_role,
+    check_review_channel,
+    check_reviewer_under_new_identity,
 ];
 
 /// The same of a rejection. It publishes nothing, so neither a hand in the change, which others may have said of the reviewer, nor
 /// anything that was closed or forgotten since takes the say away.
 const REJECTION_CHECKS: &[Check] = &[
-    request_is_open,
-    reviewer_is_human,
-    reviewer_did_not_ask,
-    digest_is_the_requests,
-    reviewer_may_review,
+    check_request_is_open,
+    check_reviewer_is_human,
+    check_reviewer_is_not_requester,
+    check_reviewed_digest,
+    check_reviewer_has_role,
 ];
 
 impl<'a> Review<'a> {
     /// Reads the request and verifies that the review is about it and says `decision`.
-    pub(crate) fn of<V: StateView>(
+    pub(crate) fn load<V: StateView>(
         context: &'a Context<'_, V>,
         command: &'a ReviewRequest,
         decision: Decision,
-    ) -> Step<Self, V> {
+    ) -> ApplyResult<Self, V> {
         let identity = &context.cluster()?.identity;
         let request = context.request(&command.request_id)?;
         let (reviewer, digest, comment) = match &command.review {
             Given::Stamped(signed) => {
                 verify_review(context, signed, &request, decision)?;
                 let statement = &signed.statement;
-                let reviewer = context.stamped(&statement.user, &signed.key_id)?;
+                let reviewer = context.stamped_caller(&statement.user, &signed.key_id)?;
                 (reviewer, statement.digest, statement.comment.as_deref())
             }
             Given::Authenticated(AuthenticatedReview { actor, digest, comment }) => {
                 check_length("comment", comment.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
-                let reviewer = context.authenticated(actor, &request.namespace)?;
+                let reviewer = context.authenticated_caller(actor, &request.namespace)?;
                 (reviewer, *digest, comment.as_deref())
             }
         };
@@ -105,7 +106,7 @@ impl<'a> Review<'a> {
 
     /// Refuses a review of other content, whatever else it is.
     pub(crate) fn check_digest(&self) -> Result<(), Rejection> {
-        digest_is_the_requests(self)
+        check_reviewed_digest(self)
     }
 
     /// Runs the checks on someone who publishes what others have approved; machines may.
@@ -118,8 +119,8 @@ impl<'a> Review<'a> {
             | RequestState::Withdrawn
             | RequestState::Superseded) => return Err(Rejection::RequestNotPending { state }),
         }
-        digest_is_the_requests(self)?;
-        channel_is_open(self)
+        check_reviewed_digest(self)?;
+        check_review_channel(self)
     }
 
     /// Refuses to publish values during a freeze or before their time.
@@ -136,8 +137,8 @@ impl<'a> Review<'a> {
         let actor = &self.reviewer.actor;
         let is_requester = self.identity.canonical(&self.request.requested_by) == actor.principal;
         let action = if is_requester { Action::Submit } else { Action::Rollback };
-        check_may(actor, action, &self.lineage, &self.request.namespace)?;
-        digest_is_the_requests(self)?;
+        authorize(actor, action, &self.lineage, &self.request.namespace)?;
+        check_reviewed_digest(self)?;
         check_channel(&self.lineage, &self.reviewer, true)?;
         Ok(granting_groups(actor, action, &self.lineage))
     }
@@ -153,7 +154,7 @@ impl<'a> Review<'a> {
     }
 
     /// The step of this review, with the groups that gave the right to it or make the reviewer a person.
-    pub(crate) fn step<V: StateView>(&self, context: &Context<'_, V>, kind: StepKind) -> RequestStep {
+    pub(crate) fn to_step<V: StateView>(&self, context: &Context<'_, V>, kind: StepKind) -> RequestStep {
         let reviewer = self.reviewer.principal();
         let login = &self.reviewer.login;
         let mut groups = self.groups();
@@ -161,12 +162,12 @@ impl<'a> Review<'a> {
         RequestStep {
             login: (login != reviewer).then(|| login.clone()),
             groups,
-            ..step(context, kind, reviewer, self.comment)
+            ..new_step(context, kind, reviewer, self.comment)
         }
     }
 
     /// True if this person has approved and saying it again changes nothing.
-    pub(crate) fn repeats_an_approval(&self) -> bool {
+    pub(crate) fn is_duplicate_approval(&self) -> bool {
         if self.request.state.is_final() {
             return self.is_recorded(StepKind::Approved);
         }
@@ -177,7 +178,7 @@ impl<'a> Review<'a> {
     pub(crate) fn is_recorded(&self, kind: StepKind) -> bool {
         let reviewer = self.reviewer.principal();
         let mut steps = self.request.steps.iter().filter(|step| step.kind == kind);
-        steps.any(|step| persons_of(self.identity, step).contains(reviewer))
+        steps.any(|step| step_persons(self.identity, step).contains(reviewer))
     }
 }
 
@@ -187,14 +188,14 @@ pub(crate) fn verify_review<V: StateView>(
     signed: &Signed<ReviewStatement>,
     request: &PublishRequest,
     decision: Decision,
-) -> Step<(), V> {
-    context.verify(signed, |statement| &statement.cluster_id)?;
+) -> ApplyResult<(), V> {
+    context.verify_stamp(signed, |statement| &statement.cluster_id)?;
     let statement = &signed.statement;
-    let Some((uid, requester)) = request.named_by_stamps() else {
+    let Some((uid, requester)) = request.review_stamp_binding() else {
         Err(invalid_stamp("the request has no object".to_owned()))?
     };
-    bound("the object with uid", statement.object_uid.as_str(), uid)?;
-    bound("a request by", &statement.requester, &requester)?;
+    check_stamp_field("the object with uid", statement.object_uid.as_str(), uid)?;
+    check_stamp_field("a request by", &statement.requester, &requester)?;
     check_length(
         "comment",
         statement.comment.as_deref(),
@@ -208,7 +209,7 @@ pub(crate) fn verify_review<V: StateView>(
 }
 
 /// Open means that people may still say something: also what waits for its publisher.
-fn request_is_open(review: &Review<'_>) -> Result<(), Rejection> {
+fn check_request_is_open(review: &Review<'_>) -> Result<(), Rejection> {
     match review.request.state {
         RequestState::PendingReview | RequestState::Approved => Ok(()),
         state @ (RequestState::Published
@@ -218,7 +219,7 @@ fn request_is_open(review: &Review<'_>) -> Result<(), Rejection> {
     }
 }
 
-fn reviewer_is_human(review: &Review<'_>) -> Result<(), Rejection> {
+fn check_reviewer_is_human(review: &Review<'_>) -> Result<(), Rejection> {
     let Caller { login, actor, .. } = &review.reviewer;
     let checked = review.identity.check_person(login, &actor.groups);
     checked.map_err(|reason| Rejection::NotHuman {
@@ -228,29 +229,30 @@ fn reviewer_is_human(review: &Review<'_>) -> Result<(), Rejection> {
 }
 
 /// New identity rules must leave the reviewer a person, and a different one from everybody else involved.
-fn new_identity_keeps_the_reviewer(review: &Review<'_>) -> Result<(), Rejection> {
-    let wanted = match &review.request.subject {
+fn check_reviewer_under_new_identity(review: &Review<'_>) -> Result<(), Rejection> {
+    let desired = match &review.request.subject {
         Subject::Governance(change) => change.identity(),
         Subject::Key(_) => None,
     };
-    let Some(wanted) = wanted.filter(|wanted| wanted.preset.is_some() && *wanted != review.identity) else {
+    let Some(desired) = desired.filter(|desired| desired.preset.is_some() && *desired != review.identity) else {
         return Ok(());
     };
-    check_stays_a_person(review.identity, wanted, &review.reviewer)?;
+    check_stays_a_person(review.identity, desired, &review.reviewer)?;
     let (login, person) = (&review.reviewer.login, review.reviewer.principal());
-    if let Some(principal) = contributed_as(&review.request, wanted, login) {
+    if let Some(principal) = contributed_as(&review.request, desired, login) {
         return Err(Rejection::SelfApproval { principal });
     }
-    let principal = wanted.canonical(login);
+    let principal = desired.canonical(login);
     let mut others = review.request.approvals().filter(|step| step.actor != *person);
-    if others.any(|step| persons_of(wanted, step).contains(&principal)) {
+    if others.any(|step| step_persons(desired, step).contains(&principal)) {
         return Err(Rejection::AlreadyReviewed { principal });
     }
-    told_from_the_others(&review.request, wanted, login).map_err(|principal| Rejection::UnmappedIdentity { principal })
+    check_distinguishable(&review.request, desired, login)
+        .map_err(|principal| Rejection::UnmappedIdentity { principal })
 }
 
 /// Four eyes: no role and no flag lifts this.
-fn reviewer_did_not_contribute(review: &Review<'_>) -> Result<(), Rejection> {
+fn check_reviewer_is_not_contributor(review: &Review<'_>) -> Result<(), Rejection> {
     match contributed_as(&review.request, review.identity, &review.reviewer.login) {
         Some(principal) => Err(Rejection::SelfApproval { principal }),
         None => Ok(()),
@@ -258,7 +260,7 @@ fn reviewer_did_not_contribute(review: &Review<'_>) -> Result<(), Rejection> {
 }
 
 /// Who asked takes it back instead.
-fn reviewer_did_not_ask(review: &Review<'_>) -> Result<(), Rejection> {
+fn check_reviewer_is_not_requester(review: &Review<'_>) -> Result<(), Rejection> {
     let principal = review.identity.canonical(&review.request.requested_by);
     if principal == *review.reviewer.principal() {
         return Err(Rejection::SelfApproval { principal });
@@ -266,16 +268,16 @@ fn reviewer_did_not_ask(review: &Review<'_>) -> Result<(), Rejection> {
     Ok(())
 }
 
-fn reviewer_can_be_told_from_the_others(review: &Review<'_>) -> Result<(), Rejection> {
-    told_from_the_others(&review.request, review.identity, &review.reviewer.login)
+fn check_reviewer_is_distinguishable(review: &Review<'_>) -> Result<(), Rejection> {
+    check_distinguishable(&review.request, review.identity, &review.reviewer.login)
         .map_err(|principal| Rejection::UnmappedIdentity { principal })
 }
 
-fn digest_is_the_requests(review: &Review<'_>) -> Result<(), Rejection> {
-    same_digest(review.request.digest, review.digest)
+fn check_reviewed_digest(review: &Review<'_>) -> Result<(), Rejection> {
+    check_digest_matches(review.request.digest, review.digest)
 }
 
-fn reviewer_may_review(review: &Review<'_>) -> Result<(), Rejection> {
+fn check_reviewer_has_role(review: &Review<'_>) -> Result<(), Rejection> {
     if may_review(&review.request, &review.lineage, &review.reviewer.actor) {
         return Ok(());
     }
@@ -287,14 +289,14 @@ fn reviewer_may_review(review: &Review<'_>) -> Result<(), Rejection> {
 }
 
 /// Changes of governance are decided over HTTP also where an object manages the namespace, unless that is closed.
-fn channel_is_open(review: &Review<'_>) -> Result<(), Rejection> {
+fn check_review_channel(review: &Review<'_>) -> Result<(), Rejection> {
     let is_governance = match review.request.subject {
         Subject::Governance(_) => true,
         Subject::Key(_) => false,
     };
-    let from_here = match review.reviewer.channel {
-        Channel::Kubernetes => review.request.named_by_stamps().is_some(),
+    let open_by_default = match review.reviewer.channel {
+        Channel::Kubernetes => review.request.review_stamp_binding().is_some(),
         Channel::Http => is_governance || is_managed_from(&review.lineage, &review.reviewer),
     };
-    check_channel(&review.lineage, &review.reviewer, from_here)
+    check_channel(&review.lineage, &review.reviewer, open_by_default)
 }

@@ -1,36 +1,42 @@
 //! Validates the shape and size of a request's spec.
 
-use crate::apply::context::{Lineage, check_length, invalid};
+use crate::apply::context::{Lineage, check_length, invalid_field};
 use crate::ids::ConfigKey;
-use crate::namespace::{each, effective_workflow};
+use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{KeyChangeRef, Operation, RequestSpec};
 
 /// Refuses a spec whose fields do not go with its operations, or that breaks a limit. No value may exceed `most_bytes`.
-pub(crate) fn check_spec(spec: &RequestSpec, most_bytes: usize) -> Result<(), Rejection> {
+pub(crate) fn check_spec(spec: &RequestSpec, max_bytes: usize) -> Result<(), Rejection> {
     let (given, limit) = (spec.keys().count(), RequestSpec::MAX_KEYS);
     if given > limit {
-        return Err(invalid("changes", format!("{given} keys given, the limit is {limit}")));
+        return Err(invalid_field(
+            "changes",
+            format!("{given} keys given, the limit is {limit}"),
+        ));
     }
     let duplicates: Vec<&str> = spec.duplicate_keys().into_iter().map(ConfigKey::as_str).collect();
     if !duplicates.is_empty() {
-        return Err(invalid("changes", format!("duplicate keys: {}", duplicates.join(", "))));
+        return Err(invalid_field(
+            "changes",
+            format!("duplicate keys: {}", duplicates.join(", ")),
+        ));
     }
     for (index, change) in spec.change_refs().enumerate() {
-        check_change(&change, most_bytes).map_err(|(field, detail)| {
-            let place = if spec.is_set() {
+        check_change(&change, max_bytes).map_err(|(field, detail)| {
+            let prefix = if spec.is_set() {
                 format!("changes[{index}].")
             } else {
                 String::new()
             };
-            invalid(&format!("{place}{field}"), detail)
+            invalid_field(&format!("{prefix}{field}"), detail)
         })?;
     }
     check_length("reason", spec.reason.as_deref(), RequestSpec::MAX_REASON_BYTES)?;
     let (given, limit) = (spec.on_behalf_of.len(), RequestSpec::MAX_ON_BEHALF_OF);
     if given > limit {
-        return Err(invalid(
+        return Err(invalid_field(
             "onBehalfOf",
             format!("{given} people given, the limit is {limit}"),
         ));
@@ -40,7 +46,7 @@ pub(crate) fn check_spec(spec: &RequestSpec, most_bytes: usize) -> Result<(), Re
 }
 
 /// The field that is wrong, and why.
-fn check_change(change: &KeyChangeRef<'_>, most_bytes: usize) -> Result<(), (&'static str, String)> {
+fn check_change(change: &KeyChangeRef<'_>, max_bytes: usize) -> Result<(), (&'static str, String)> {
     let (operation, to_version) = (change.operation, change.to_version);
     let (has_value, has_draft) = (change.value.is_some(), change.draft.is_some());
     let needs = |field, detail: &str| Err((field, format!("operation {operation:?} {detail}")));
@@ -55,8 +61,8 @@ fn check_change(change: &KeyChangeRef<'_>, most_bytes: usize) -> Result<(), (&'s
         Operation::Put | Operation::Delete | Operation::Rollback => Ok(()),
     }?;
     match change.value.map(|value| value.canonical_bytes().len()) {
-        Some(actual) if actual > most_bytes => {
-            Err(("value", format!("it has {actual} bytes, the limit is {most_bytes}")))
+        Some(actual) if actual > max_bytes => {
+            Err(("value", format!("it has {actual} bytes, the limit is {max_bytes}")))
         }
         Some(_) | None => Ok(()),
     }
@@ -64,8 +70,8 @@ fn check_change(change: &KeyChangeRef<'_>, most_bytes: usize) -> Result<(), (&'s
 
 /// Refuses a request that changes more keys than the namespace's workflow allows.
 pub(crate) fn check_key_count(lineage: &Lineage, keys: usize) -> Result<(), Rejection> {
-    match effective_workflow(each(lineage)).max_keys_per_request {
-        Some(limit) if keys > usize::from(limit) => Err(invalid(
+    match effective_workflow(iter_lineage(lineage)).max_keys_per_request {
+        Some(limit) if keys > usize::from(limit) => Err(invalid_field(
             "changes",
             format!("it changes {keys} keys, and workflow.maxKeysPerRequest is {limit}"),
         )),

@@ -1,35 +1,38 @@
 //! Validates the undo window and the schedule of a request, and refuses to publish during a hold.
 
-use crate::apply::context::{Lineage, invalid};
+use crate::apply::context::{Lineage, invalid_field};
 use crate::hold::Hold;
 use crate::ids::{Period, Timestamp};
-use crate::namespace::{SOAK_LABEL, each, effective_workflow};
+use crate::namespace::{SOAK_LABEL, effective_workflow, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::Terms;
 
 /// `asked` with the namespace's default undo window filled in.
-pub(crate) fn in_force(asked: Terms, lineage: &Lineage) -> Terms {
-    let workflow = effective_workflow(each(lineage));
+pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage) -> Terms {
+    let workflow = effective_workflow(iter_lineage(lineage));
     let default = workflow
         .default_undo_window
         .map(|window| window.min(workflow.longest_undo_window()));
     Terms {
-        undo_window: asked.undo_window.or(default).filter(|window| *window > Period::ZERO),
-        ..asked
+        undo_window: requested
+            .undo_window
+            .or(default)
+            .filter(|window| *window > Period::ZERO),
+        ..requested
     }
 }
 
 /// Refuses terms that cannot be kept in the first namespace of `lineage`.
 pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
-    let workflow = effective_workflow(each(lineage));
+    let workflow = effective_workflow(iter_lineage(lineage));
     let longest = workflow.longest_undo_window();
     if let Some(window) = terms.undo_window.filter(|window| *window > longest) {
         let fix = if longest == Period::ZERO { "remove" } else { "shorten" };
         let detail = format!("{window} is longer than workflow.maxUndoWindow ({longest}); {fix} it");
-        return Err(invalid("undoWindow", detail));
+        return Err(invalid_field("undoWindow", detail));
     }
     if terms.auto_undo {
-        let missing = || invalid("autoUndo", "it needs an undo window; set undoWindow, such as 1h");
+        let missing = || invalid_field("autoUndo", "it needs an undo window; set undoWindow, such as 1h");
         check_outlasts_soak(terms.undo_window.ok_or_else(missing)?, lineage)?;
     }
     let detail = match terms.publish_at {
@@ -41,13 +44,13 @@ pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Re
         }
         Some(_) | None => return Ok(()),
     };
-    Err(invalid("publishAt", detail))
+    Err(invalid_field("publishAt", detail))
 }
 
 fn check_outlasts_soak(window: Period, lineage: &Lineage) -> Result<(), Rejection> {
     let label = lineage.first().and_then(|own| own.settings.labels.get(SOAK_LABEL));
     match label.and_then(|soak| Period::parse(soak).ok()) {
-        Some(soak) if window <= soak => Err(invalid(
+        Some(soak) if window <= soak => Err(invalid_field(
             "undoWindow",
             format!(
                 "{window} would end during the rollout, whose stages soak for {soak}; lengthen it, or remove autoUndo"
@@ -63,7 +66,7 @@ pub(crate) fn check_not_held(
     lineage: &Lineage,
     now: Timestamp,
 ) -> Result<(), Rejection> {
-    Hold::of(publish_at, lineage, now).map_or(Ok(()), |hold| {
+    Hold::find(publish_at, lineage, now).map_or(Ok(()), |hold| {
         Err(Rejection::Frozen {
             detail: hold.to_string(),
         })

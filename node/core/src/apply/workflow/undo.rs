@@ -2,24 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use crate::apply::Accepted;
+use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
-use crate::apply::context::{Context, Lineage, Step, Stop, check_names_no_namespace, retained};
-use crate::apply::inheritance::{effect_of, final_override, name};
-use crate::apply::journal::{Journal, Transition};
-use crate::apply::validation::{Judged, check_protected, check_schemas, rules, rules_of};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, retained_version};
+use crate::apply::inheritance::{display_name, effect_of, final_override_reason};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::validation::{ValidationTarget, check_protected, check_schemas, current_rules, rules_for_key};
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::EFFECTIVE_VIEWS;
 use crate::effect::{Edit, Effect};
-use crate::namespace::{each, effective_workflow, schema_lineage};
+use crate::namespace::{effective_workflow, iter_lineage, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::publish_request::{PublishRequest, RequestedChange, Undone};
+use crate::publish_request::{PublishRequest, RequestedChange, UndoRecord};
 use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
-use super::publish::{NewVersion, check_not_final, publish};
+use super::publish::{NewVersion, check_not_final, publish_version};
 
 const INSTEAD: &str = "submit a revert for review instead";
 
@@ -33,21 +33,21 @@ pub(crate) struct Undo<'a> {
     pub(crate) verdict: Option<&'a Verdict>,
 }
 
-pub(crate) fn unavailable(detail: impl Into<String>) -> Rejection {
+pub(crate) fn undo_unavailable(detail: impl Into<String>) -> Rejection {
     Rejection::UndoUnavailable { detail: detail.into() }
 }
 
 /// Refuses a request that has no undo window, has used or outlived it, or has a key that was published again.
-pub(crate) fn check_available<V: StateView>(
+pub(crate) fn check_undo_available<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
     lineage: &Lineage,
-) -> Step<(), V> {
+) -> ApplyResult<(), V> {
     if let Some(undone) = &request.undone {
-        Err(unavailable(format!("{} undid it at {}", undone.by, undone.at)))?;
+        Err(undo_unavailable(format!("{} undid it at {}", undone.by, undone.at)))?;
     }
     if request.published_at().is_none() {
-        Err(unavailable(format!(
+        Err(undo_unavailable(format!(
             "it is {} and has published no value",
             request.state
         )))?;
@@ -55,21 +55,21 @@ pub(crate) fn check_available<V: StateView>(
     let is_recreated = lineage.first().is_some_and(|namespace| request.predates(namespace));
     if is_recreated && context.cluster()?.version >= EFFECTIVE_VIEWS {
         let namespace = &request.namespace;
-        Err(unavailable(format!(
+        Err(undo_unavailable(format!(
             "its undo window ended when {namespace} was deleted; {INSTEAD}"
         )))?;
     }
     // The stricter policy applies, as it does to approvals.
-    let end = request.undo_until(effective_workflow(each(lineage)).longest_undo_window());
-    let end = end.ok_or_else(|| unavailable(format!("it was approved without an undoWindow; {INSTEAD}")))?;
+    let end = request.undo_until(effective_workflow(iter_lineage(lineage)).longest_undo_window());
+    let end = end.ok_or_else(|| undo_unavailable(format!("it was approved without an undoWindow; {INSTEAD}")))?;
     if context.time >= end {
-        Err(unavailable(format!("its undo window ended at {end}; {INSTEAD}")))?;
+        Err(undo_unavailable(format!("its undo window ended at {end}; {INSTEAD}")))?;
     }
     for change in request.effective_changes() {
         let last = context.last_version(&request.namespace, change.key)?;
         if Some(last) != change.published_version {
             let key = change.key;
-            Err(unavailable(format!(
+            Err(undo_unavailable(format!(
                 "{key} has changed since, to version {last}; submit the values that you want for review"
             )))?;
         }
@@ -78,39 +78,39 @@ pub(crate) fn check_available<V: StateView>(
 }
 
 /// The effect of undoing `request`. Refuses one that its reviewers did not approve: other namespaces have changed since.
-pub(crate) fn check_effect<V: StateView>(
+pub(crate) fn check_undo_effect<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
     lineage: &Lineage,
     caller: Option<&Caller>,
     verdict: Option<&Verdict>,
-) -> Step<Option<Effect>, V> {
-    let bases = request.replaced_values(context.view).map_err(Stop::Fault)?;
+) -> ApplyResult<Option<Effect>, V> {
+    let bases = request.replaced_values(context.view).map_err(ApplyError::Storage)?;
     let edit = Edit::Values(bases.iter().map(|(key, value)| (*key, value.as_ref())).collect());
     let Some(effect) = effect_of(context, lineage, &edit, verdict)? else {
         return Ok(None);
     };
-    let refuse = |cause: String| Err(unavailable(format!("{cause}; {INSTEAD}")));
+    let reject = |cause: String| Err(undo_unavailable(format!("{cause}; {INSTEAD}")));
     let mut deleted = bases.iter().filter(|(_, value)| value.is_none());
     if let Some((key, _)) = deleted.find(|(key, _)| request.inherits_other_value(key, &effect)) {
-        refuse(format!(
+        reject(format!(
             "{key} would inherit another value than the one that the request replaced"
         ))?;
     }
-    final_override(&effect, caller).map_or(Ok(()), refuse)?;
+    final_override_reason(&effect, caller).map_or(Ok(()), reject)?;
     let cluster = context.cluster()?;
     let required = request.approvals_for(&effect, cluster);
     if required > request.required_approvals {
         let strictest = effect.protected(cluster).max_by_key(|view| view.required_approvals());
-        let name = strictest.map(|view| name(view, caller)).unwrap_or_default();
-        refuse(format!(
+        let name = strictest.map(|view| display_name(view, caller)).unwrap_or_default();
+        reject(format!(
             "it would change the values of {name}, which requires more approvals than the request got"
         ))?;
     }
     for view in effect.protected(cluster) {
         if request.undo_until(view.workflow().longest_undo_window()) <= Some(context.time) {
-            let name = name(view, caller);
-            refuse(format!(
+            let name = display_name(view, caller);
+            reject(format!(
                 "it would change the values of {name}, whose workflow.maxUndoWindow has passed"
             ))?;
         }
@@ -119,72 +119,72 @@ pub(crate) fn check_effect<V: StateView>(
 }
 
 /// Restores every key in this one log entry, or none. A freeze does not stop it, and neither do warnings.
-pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> Step<Accepted, V> {
+pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> ApplyResult<StateUpdate, V> {
     let (request, lineage) = (&undo.request, undo.lineage);
     let by = undo
         .by
         .as_ref()
-        .map_or_else(Principal::courier, |(caller, _)| caller.principal().clone());
+        .map_or_else(Principal::operator, |(caller, _)| caller.principal().clone());
     if request.undone.as_ref().is_some_and(|undone| undone.by == by) {
-        return Ok(Accepted::unchanged(Outcome::Request(Box::new(undo.request))));
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(undo.request))));
     }
-    check_available(context, request, lineage)?;
+    check_undo_available(context, request, lineage)?;
     let caller = undo.by.as_ref().map(|(caller, _)| *caller);
-    let effect = check_effect(context, request, lineage, caller, undo.verdict)?;
+    let effect = check_undo_effect(context, request, lineage, caller, undo.verdict)?;
     let effect = effect.as_ref();
-    let is_exact = restores_a_whole_state(context, request, lineage, effect)?;
+    let is_exact = is_exact_restore(context, request, lineage, effect)?;
     let views = undo.verdict.and_then(|verdict| verdict.views.as_ref());
-    let judged = Judged::of_request(context, request, lineage, effect)?;
+    let target = ValidationTarget::for_request(context, request, lineage, effect)?;
     if is_exact && !views.is_some_and(|views| views.forbids_undo) {
-        rules(context, &judged, undo.verdict)?;
+        current_rules(context, &target, undo.verdict)?;
     } else {
-        check_schemas(context, &judged, undo.verdict)?;
+        check_schemas(context, &target, undo.verdict)?;
     }
-    let mut transition = Transition::new(AuditAction::ConfigRolledBack, &by, &request.namespace);
+    let mut event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, &by, &request.namespace);
     if let Some((caller, groups)) = &undo.by {
-        transition = transition.by(caller, groups.clone());
+        event = event.caller(caller, groups.clone());
     }
-    let transition = transition.of_request(request).comment(undo.comment);
+    let event = event.for_request(request).comment(undo.comment);
     let mut journal = Journal::new(context);
     // Until cluster version 3, an exact undo could store a secret in plain text.
     let allows_plain = is_exact && effect.is_none();
     for (position, requested) in (1..).zip(request.effective_changes()) {
-        let change = restore(context, &mut journal, &undo, (&requested, &by), allows_plain)?;
-        journal.record(transition.clone().of_change(&requested, position).change(change));
+        let change = restore_key(context, &mut journal, &undo, (&requested, &by), allows_plain)?;
+        journal.record(event.clone().for_change(&requested, position).change(change));
     }
-    journal.list_for_descendants(effect);
-    journal.tell(context, lineage, WebhookEvent::RolledBack)?;
+    journal.index_for_descendants(effect);
+    journal.enqueue_webhooks(context, lineage, WebhookEvent::RolledBack)?;
     let request = Box::new(PublishRequest {
-        undone: Some(Box::new(Undone {
+        undone: Some(Box::new(UndoRecord {
             by,
             at: context.time,
-            position: context.at,
+            position: context.position,
             comment: undo.comment.map(str::to_owned),
         })),
         ..undo.request
     });
     journal.put(Change::PutRequest(request.clone()));
-    Ok(journal.accept(Outcome::Request(request)))
+    Ok(journal.finish(Outcome::Request(request)))
 }
 
 /// True if no value or schema of a changed view has changed since `request` was published. The undo then returns to the very
 /// state that reviewers compared the request with, even if that lacked a required key.
-fn restores_a_whole_state<V: StateView>(
+fn is_exact_restore<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
     lineage: &Lineage,
     effect: Option<&Effect>,
-) -> Step<bool, V> {
+) -> ApplyResult<bool, V> {
     let published = request.steps.last().map_or(0, |step| step.position.index);
     let mut providers = BTreeSet::from([&request.namespace]);
-    let mut last_schema = schema_lineage(each(lineage)).map(|owner| owner.revision).max();
+    let mut last_schema = schema_lineage(iter_lineage(lineage)).map(|owner| owner.revision).max();
     let views = effect.into_iter().flat_map(Effect::views);
     for view in views.filter(|view| view.changes().next().is_some() && view.schema_owners().next().is_some()) {
         providers.extend(view.layers().map(|layer| &layer.path));
         last_schema = last_schema.max(view.schema_owners().map(|owner| owner.revision).max());
     }
     for path in providers {
-        if context.view.content_revision(path).map_err(Stop::Fault)? > published {
+        if context.view.content_revision(path).map_err(ApplyError::Storage)? > published {
             return Ok(false);
         }
     }
@@ -192,28 +192,28 @@ fn restores_a_whole_state<V: StateView>(
 }
 
 /// Publishes the base version of one key again. Retention keeps it, since it is the one before the last.
-fn restore<V: StateView>(
+fn restore_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     undo: &Undo<'_>,
     (requested, by): (&RequestedChange<'_>, &Principal),
     allows_plain: bool,
-) -> Step<AuditChange, V> {
+) -> ApplyResult<AuditChange, V> {
     let (namespace, key) = (&undo.request.namespace, requested.key);
     let (value, was_sensitive) = match requested.base_version {
         0 => (None, false),
-        number => retained(context, namespace, key, number).map(|base| (base.value, base.is_sensitive))?,
+        number => retained_version(context, namespace, key, number).map(|base| (base.value, base.is_sensitive))?,
     };
-    let rules = rules_of(undo.verdict, key);
+    let rules = rules_for_key(undo.verdict, key);
     if let Some(value) = &value {
-        check_names_no_namespace(context, namespace, key)?;
+        check_key_is_not_namespace(context, namespace, key)?;
         check_not_final(context, undo.lineage, key)?;
         if !allows_plain {
             check_protected(&rules, key, value)?;
         }
     }
-    let live = context.live(namespace, key)?;
-    let published = retained(context, namespace, key, requested.base_version + 1)?;
+    let live = context.live_head(namespace, key)?;
+    let published = retained_version(context, namespace, key, requested.base_version + 1)?;
     let new = NewVersion {
         namespace,
         key,
@@ -222,8 +222,8 @@ fn restore<V: StateView>(
         published_by: by,
         request_id: Some(&undo.request.id),
         approvers: published.approvers,
-        is_sensitive: was_sensitive || rules.hidden(),
+        is_sensitive: was_sensitive || rules.is_hidden(),
     };
-    let version = publish(context, journal, undo.lineage, new)?;
-    Ok(AuditChange::of_versions(live.as_ref(), &version))
+    let version = publish_version(context, journal, undo.lineage, new)?;
+    Ok(AuditChange::from_versions(live.as_ref(), &version))
 }

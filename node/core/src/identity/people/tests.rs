@@ -14,7 +14,7 @@ fn identity(settings: Value) -> Identity {
 }
 
 /// The person's subject, or the name of the reason.
-fn verdict(identity: &Identity, login: &Principal, groups: &[&str]) -> String {
+fn classify(identity: &Identity, login: &Principal, groups: &[&str]) -> String {
     let groups = groups.iter().map(|group| Principal::group(group)).collect();
     match identity.check_person(login, &groups) {
         Ok(()) => identity.canonical(login).name,
@@ -27,7 +27,7 @@ fn verdict(identity: &Identity, login: &Principal, groups: &[&str]) -> String {
 
 #[test]
 #[expect(clippy::too_many_lines, reason = "a table")]
-fn real_user_names_of_each_platform() {
+fn real_user_names_are_classified_per_platform() {
     const PERSON: &str = "";
     let session = |name: &str| format!("{SSO}/{name}");
     let table: &[(&str, &str, &str)] = &[
@@ -126,13 +126,13 @@ fn real_user_names_of_each_platform() {
     for &(preset, name, expected) in table {
         let login = Principal::from_kubernetes_username(name);
         let expected = if expected == PERSON { name } else { expected };
-        let found = verdict(&identity(json!({"preset": preset})), &login, &[]);
+        let found = classify(&identity(json!({"preset": preset})), &login, &[]);
         assert_eq!(found, expected, "{name} on {preset}");
     }
 }
 
 #[test]
-fn no_rule_turns_a_known_machine_into_a_person_in_any_realm() {
+fn known_machine_never_counts_as_person() {
     let session = format!("{SSO}/ada");
     for name in [
         "ci@proj.iam.gserviceaccount.com",
@@ -153,39 +153,39 @@ fn no_rule_turns_a_known_machine_into_a_person_in_any_realm() {
 }
 
 #[test]
-fn an_ambiguous_name_needs_a_rule_by_name_group_or_alias() {
+fn ambiguous_name_needs_explicit_rule() {
     let login = Principal::parse(&format!("user:corp/{OBJECT_ID}")).expect("a subject");
     let with = |include: Value, groups: &[&str]| {
         let rules = identity(json!({"preset": "AKS", "humans": {"include": include}}));
-        verdict(&rules, &login, groups)
+        classify(&rules, &login, groups)
     };
     assert_eq!(with(json!(["user:corp/*"]), &[]), "Ambiguous");
     assert_eq!(with(json!([login]), &[]), OBJECT_ID);
     assert_eq!(with(json!(["user:*", "group:staff"]), &["staff"]), OBJECT_ID);
     assert_eq!(with(json!(["user:*", "group:staff"]), &["pipelines"]), "Ambiguous");
     let aliased = identity(json!({"preset": "AKS", "aliases": {login.to_string(): "user:ada"}}));
-    assert_eq!(verdict(&aliased, &login, &[]), "ada");
+    assert_eq!(classify(&aliased, &login, &[]), "ada");
 }
 
 #[test]
-fn the_yaml_in_a_refusal_makes_the_login_a_person() {
+fn yaml_suggested_in_rejection_makes_login_person() {
     for name in [
         "arn:aws:sts::111122223333:assumed-role/Dev/ada",
         OBJECT_ID,
         "odd \"name\": [x]",
     ] {
         let login = Principal::user(name);
-        let refusal = identity(json!({"preset": "EKS"})).check_person(&login, &BTreeSet::new());
-        let refusal = refusal.expect_err("not a person").to_string();
-        let (_, fix) = refusal.split_once("ConfmanCluster: ").expect("a fix");
+        let rejection = identity(json!({"preset": "EKS"})).check_person(&login, &BTreeSet::new());
+        let rejection = rejection.expect_err("not a person").to_string();
+        let (_, fix) = rejection.split_once("ConfmanCluster: ").expect("a fix");
         let fix = fix.split(" (or a group").next().unwrap_or_default();
         let fixed = identity(serde_yaml::from_str(&format!("preset: EKS\n{fix}")).expect("YAML"));
-        assert!(fixed.is_human(&login), "{refusal}");
+        assert!(fixed.is_human(&login), "{rejection}");
     }
 }
 
 #[test]
-fn an_email_address_is_no_admin_on_eks() {
+fn email_address_is_not_person_on_eks() {
     let rules = identity(json!({"preset": "EKS"}));
     assert_eq!(rules.explain_non_person([&Principal::user("ada-example.com")]), None);
     let reason = rules.explain_non_person([&Principal::user("ada@example.com")]);
@@ -193,7 +193,7 @@ fn an_email_address_is_no_admin_on_eks() {
 }
 
 #[test]
-fn issuers_for_machines_authenticate_no_person() {
+fn machine_issuer_logins_are_not_people() {
     let login = Principal::parse("user:ci/ada").expect("a subject");
     for (url, subjects, expected) in [
         ("https://login.example.com", "people", "ada"),
@@ -202,17 +202,17 @@ fn issuers_for_machines_authenticate_no_person() {
     ] {
         let issuer = json!({"realm": "ci", "url": url, "audiences": ["confman"], "subjects": subjects});
         let rules = identity(json!({"preset": "Generic", "issuers": [issuer]}));
-        assert_eq!(verdict(&rules, &login, &[]), expected);
+        assert_eq!(classify(&rules, &login, &[]), expected);
     }
 }
 
 #[test]
-fn a_trusted_session_is_aliased_by_its_name_and_not_by_its_arn() {
+fn trusted_session_is_aliased_by_name_not_arn() {
     let login = Principal::user(&format!("{SSO}/ada"));
     let by_name = identity(json!({"preset": "EKS", "aliases": {"user:ada": "user:corp/lovelace"}}));
-    assert_eq!(verdict(&by_name, &login, &[]), "lovelace");
+    assert_eq!(classify(&by_name, &login, &[]), "lovelace");
     let by_arn = json!({"preset": "EKS", "aliases": {login.to_string(): "user:corp/lovelace"}});
     let by_arn: Identity = serde_json::from_value(by_arn).expect("an identity");
-    let refusal = by_arn.validate().expect_err("her other roles would be another person");
-    assert!(refusal.limit.contains("user:ada"), "{refusal}");
+    let rejection = by_arn.validate().expect_err("her other roles would be another person");
+    assert!(rejection.limit.contains("user:ada"), "{rejection}");
 }

@@ -5,18 +5,19 @@
 use std::collections::BTreeSet;
 
 use confman_core::access::Role;
-use confman_core::apply::{Applied, apply};
+use confman_core::apply::{Transition, apply};
 use confman_core::ids::{LogPosition, Period};
 use confman_core::namespace::{Freeze, Governance};
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, FailedRollout, OpenRequest, Proposal, PublishHeld, UndoRollout};
 use confman_core::publish_request::{Decision, RequestSpec, Terms};
 use confman_testing::builders::{
-    caller, governance, making, path, proposal, request_id, reviewing_over_http, seconds, settings, spec, value,
+    caller, governance, http_review_command, path, proposal, put_namespace_command, request_id, seconds, settings,
+    spec, value,
 };
 use confman_testing::world::World;
 
-use crate::judge::version_of;
+use crate::oracle::version_of;
 
 /// The clock only takes the values 0 to this.
 const LAST_SECOND: i64 = 3;
@@ -25,7 +26,7 @@ const PUBLISH_AT: i64 = 1;
 const FROZEN_UNTIL: i64 = 2;
 
 #[derive(Clone, Copy, Debug)]
-enum Act {
+enum Action {
     Tick,
     Submit { scheduled: bool, undo: Option<bool> },
     Approve(usize),
@@ -34,7 +35,7 @@ enum Act {
     Undo(usize, &'static str),
     FailRollout(usize),
     Freeze { for_ever: bool },
-    AskToLift,
+    RequestLift,
     ApproveLift(&'static str),
 }
 
@@ -43,7 +44,7 @@ enum Stage {
     Pending,
     Held,
     Published { at: i64, version: u64 },
-    Over,
+    Closed,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,47 +68,56 @@ struct Oracle {
 }
 
 impl Oracle {
-    fn acts(&self) -> Vec<Act> {
-        let mut acts = vec![Act::Freeze { for_ever: true }, Act::AskToLift];
-        acts.extend((self.now < LAST_SECOND).then_some(Act::Tick));
-        acts.extend((self.now < FROZEN_UNTIL).then_some(Act::Freeze { for_ever: false }));
+    fn actions(&self) -> Vec<Action> {
+        let mut actions = vec![Action::Freeze { for_ever: true }, Action::RequestLift];
+        actions.extend((self.now < LAST_SECOND).then_some(Action::Tick));
+        actions.extend((self.now < FROZEN_UNTIL).then_some(Action::Freeze { for_ever: false }));
         if self.is_lift_pending {
-            acts.extend(["root", "ruth"].map(Act::ApproveLift));
+            actions.extend(["root", "ruth"].map(Action::ApproveLift));
         }
         for undo in [None, Some(false), Some(true)]
             .into_iter()
             .filter(|_| self.requests.len() < 2)
         {
-            acts.extend([false, true].map(|scheduled| Act::Submit { scheduled, undo }));
+            actions.extend([false, true].map(|scheduled| Action::Submit { scheduled, undo }));
         }
         for n in 0..self.requests.len() {
-            acts.extend([Act::Approve(n), Act::Trigger(n), Act::Publish(n), Act::FailRollout(n)]);
-            acts.extend(["ada", "eve", "carol"].map(|who| Act::Undo(n, who)));
+            actions.extend([
+                Action::Approve(n),
+                Action::Trigger(n),
+                Action::Publish(n),
+                Action::FailRollout(n),
+            ]);
+            actions.extend(["ada", "eve", "carol"].map(|who| Action::Undo(n, who)));
         }
-        acts
+        actions
     }
 
-    fn expect(&mut self, act: Act) {
-        match act {
-            Act::Tick => self.now += 1,
-            Act::Submit { scheduled, undo } if !scheduled || self.now < PUBLISH_AT => self.requests.push(Request {
+    fn step(&mut self, action: Action) {
+        match action {
+            Action::Tick => self.now += 1,
+            Action::Submit { scheduled, undo } if !scheduled || self.now < PUBLISH_AT => self.requests.push(Request {
                 scheduled,
                 undo,
                 base: self.last,
                 stage: Stage::Pending,
             }),
-            Act::Approve(n) if self.requests[n].stage == Stage::Pending => {
+            Action::Approve(n) if self.requests[n].stage == Stage::Pending => {
                 let is_outdated = self.requests[n].base != self.last;
-                self.requests[n].stage = if is_outdated { Stage::Over } else { Stage::Held };
+                self.requests[n].stage = if is_outdated { Stage::Closed } else { Stage::Held };
                 self.publish(n);
             }
-            Act::Trigger(n) | Act::Publish(n) => self.publish(n),
-            Act::Undo(n, "ada" | "carol") if self.requests[n].undo.is_some() => self.undo(n),
-            Act::FailRollout(n) if self.requests[n].undo == Some(true) => self.undo(n),
-            Act::Freeze { for_ever } => self.set_freeze(if for_ever { i64::MAX } else { FROZEN_UNTIL }),
-            Act::AskToLift => self.set_freeze(0),
-            Act::ApproveLift("ruth") => (self.frozen_until, self.is_lift_pending) = (0, false),
-            Act::Submit { .. } | Act::Approve(_) | Act::Undo(..) | Act::FailRollout(_) | Act::ApproveLift(_) => {}
+            Action::Trigger(n) | Action::Publish(n) => self.publish(n),
+            Action::Undo(n, "ada" | "carol") if self.requests[n].undo.is_some() => self.undo(n),
+            Action::FailRollout(n) if self.requests[n].undo == Some(true) => self.undo(n),
+            Action::Freeze { for_ever } => self.set_freeze(if for_ever { i64::MAX } else { FROZEN_UNTIL }),
+            Action::RequestLift => self.set_freeze(0),
+            Action::ApproveLift("ruth") => (self.frozen_until, self.is_lift_pending) = (0, false),
+            Action::Submit { .. }
+            | Action::Approve(_)
+            | Action::Undo(..)
+            | Action::FailRollout(_)
+            | Action::ApproveLift(_) => {}
         }
     }
 
@@ -126,7 +136,7 @@ impl Oracle {
         {
             return;
         }
-        request.stage = Stage::Over;
+        request.stage = Stage::Closed;
         if request.base == self.last {
             self.last = (self.last.0 + 1, Some(n));
             request.stage = Stage::Published {
@@ -141,26 +151,26 @@ impl Oracle {
         if matches!(request.stage, Stage::Published { at, version } if version == self.last.0 && self.now < at + i64::from(UNDO_SECONDS))
         {
             self.last = (self.last.0 + 1, request.base.1);
-            request.stage = Stage::Over;
+            request.stage = Stage::Closed;
         }
     }
 }
 
 /// The real state machine, and the IDs that it has given.
 #[derive(Clone)]
-struct Real {
+struct SystemUnderTest {
     world: World,
     ids: Vec<String>,
     lift: String,
 }
 
-fn governed(freeze: Option<Freeze>) -> Command {
+fn put_payments(freeze: Option<Freeze>) -> Command {
     let roles: &[(Role, &[&str])] = &[
         (Role::Viewer, &["user:system:confman-courier"]),
         (Role::Editor, &["ada", "eve"]),
         (Role::Publisher, &["bob", "carol"]),
     ];
-    making(
+    put_namespace_command(
         "root",
         "/payments",
         settings(Governance {
@@ -170,16 +180,16 @@ fn governed(freeze: Option<Freeze>) -> Command {
     )
 }
 
-impl Real {
+impl SystemUnderTest {
     fn review(&self, who: &str, id: &str, decision: Decision) -> Command {
-        reviewing_over_http(id, caller(who), &self.world.review_statement(who, id, decision))
+        http_review_command(id, caller(who), &self.world.review_statement(who, id, decision))
     }
 
     /// What `act` would come to as the log entry `index`.
-    fn attempt(&self, act: Act, now: i64, index: u64) -> Option<Applied> {
-        let command = match act {
-            Act::Tick => return None,
-            Act::Submit { scheduled, undo } => Command::OpenRequest(OpenRequest {
+    fn attempt(&self, action: Action, now: i64, index: u64) -> Option<Transition> {
+        let command = match action {
+            Action::Tick => return None,
+            Action::Submit { scheduled, undo } => Command::OpenRequest(OpenRequest {
                 actor: caller("ada"),
                 namespace: path("/payments"),
                 spec: RequestSpec {
@@ -193,15 +203,15 @@ impl Real {
                 resubmits: None,
                 verdict: None,
             }),
-            Act::Approve(n) => self.review("bob", &self.ids[n], Decision::Approve),
-            Act::Publish(n) => self.review("carol", &self.ids[n], Decision::Publish),
-            Act::Undo(n, who) => self.review(who, &self.ids[n], Decision::Undo),
-            Act::Trigger(n) => Command::PublishHeld(PublishHeld {
+            Action::Approve(n) => self.review("bob", &self.ids[n], Decision::Approve),
+            Action::Publish(n) => self.review("carol", &self.ids[n], Decision::Publish),
+            Action::Undo(n, who) => self.review(who, &self.ids[n], Decision::Undo),
+            Action::Trigger(n) => Command::PublishHeld(PublishHeld {
                 refusal: None,
                 request_id: request_id(&self.ids[n]),
                 verdict: None,
             }),
-            Act::FailRollout(n) => Command::UndoRollout(UndoRollout {
+            Action::FailRollout(n) => Command::UndoRollout(UndoRollout {
                 request_id: request_id(&self.ids[n]),
                 rollout: FailedRollout {
                     namespace: path("/payments"),
@@ -210,12 +220,12 @@ impl Real {
                 },
                 verdict: None,
             }),
-            Act::Freeze { for_ever } => governed(Some(Freeze {
+            Action::Freeze { for_ever } => put_payments(Some(Freeze {
                 until: (!for_ever).then(|| seconds(FROZEN_UNTIL)),
                 ..Freeze::default()
             })),
-            Act::AskToLift => governed(None),
-            Act::ApproveLift(who) => self.review(who, &self.lift, Decision::Approve),
+            Action::RequestLift => put_payments(None),
+            Action::ApproveLift(who) => self.review(who, &self.lift, Decision::Approve),
         };
         let proposal = Proposal {
             proposed_at: seconds(now),
@@ -224,12 +234,12 @@ impl Real {
         apply(&self.world.state, LogPosition { term: 1, index }, &proposal).ok()
     }
 
-    fn after(&self, act: Act, applied: Option<Applied>) -> Self {
+    fn after(&self, action: Action, applied: Option<Transition>) -> Self {
         let mut next = self.clone();
-        if let Some(Applied { result, changes }) = applied {
+        if let Some(Transition { result, changes }) = applied {
             next.world.state.commit(changes);
-            match (act, result) {
-                (Act::Submit { .. }, Ok(Outcome::Request(request))) => next.ids.push(request.id.to_string()),
+            match (action, result) {
+                (Action::Submit { .. }, Ok(Outcome::Request(request))) => next.ids.push(request.id.to_string()),
                 (_, Ok(Outcome::GovernancePending { request_id, .. })) => next.lift = request_id.to_string(),
                 _ => {}
             }
@@ -240,11 +250,11 @@ impl Real {
 
 /// The state space is finite, so this has no depth limit: it ends when no step leads to a new state of the oracle.
 #[test]
-fn no_order_of_commands_undoes_or_publishes_at_the_wrong_time() {
+fn no_command_order_publishes_or_undoes_at_wrong_time() {
     let mut world = World::new();
-    world.apply(governed(None)).expect("a namespace");
+    world.apply(put_payments(None)).expect("a namespace");
     world.log.clear();
-    let real = Real {
+    let real = SystemUnderTest {
         world,
         ids: Vec::new(),
         lift: String::new(),
@@ -252,21 +262,25 @@ fn no_order_of_commands_undoes_or_publishes_at_the_wrong_time() {
     let (mut seen, mut frontier) = (BTreeSet::new(), vec![(Oracle::default(), real, Vec::new())]);
     while !frontier.is_empty() {
         for (before, real, path) in std::mem::take(&mut frontier) {
-            for act in before.acts() {
+            for action in before.actions() {
                 let mut oracle = before.clone();
-                oracle.expect(act);
-                let applied = real.attempt(act, oracle.now, 100 + path.len() as u64);
+                oracle.step(action);
+                let applied = real.attempt(action, oracle.now, 100 + path.len() as u64);
                 let versions = applied.iter().flat_map(|it| &it.changes).filter_map(version_of);
                 let versions: Vec<_> = versions.map(|it| (it.number, it.value.clone())).collect();
                 let new = (oracle.last != before.last).then_some(oracle.last);
                 let expected = new.map(|(number, n)| (number, n.map(|n| value(&n.to_string()))));
-                assert_eq!(versions, Vec::from_iter(expected), "{act:?} after {path:?}");
-                if let Act::Submit { .. } = act {
+                assert_eq!(versions, Vec::from_iter(expected), "{action:?} after {path:?}");
+                if let Action::Submit { .. } = action {
                     let is_accepted = applied.as_ref().is_some_and(|it| it.result.is_ok());
-                    assert_eq!(is_accepted, oracle != before, "{act:?} after {path:?}");
+                    assert_eq!(is_accepted, oracle != before, "{action:?} after {path:?}");
                 }
                 if seen.insert(oracle.clone()) {
-                    frontier.push((oracle, real.after(act, applied), [path.as_slice(), &[act]].concat()));
+                    frontier.push((
+                        oracle,
+                        real.after(action, applied),
+                        [path.as_slice(), &[action]].concat(),
+                    ));
                 }
             }
         }

@@ -20,29 +20,29 @@ use confman_core::verdict::Verdict;
 use confman_core::warning::Warning;
 use confman_core::webhook::WebhookTarget;
 use confman_testing::builders::{caller, key, path, request_id, seconds, spec, value, webhook_target};
-use confman_testing::calls::asking;
+use confman_testing::calls::put_or_delete_spec;
 use confman_testing::world::{World, lineage};
 
 use super::step::Step;
 
 impl Step<'_> {
     /// The command of an authenticated caller; none if nobody does that.
-    pub(super) fn authenticated(&self, world: &World, verb: &str) -> Option<Command> {
+    pub(super) fn http_command(&self, world: &World, verb: &str) -> Option<Command> {
         let actor = caller(self.who);
         Some(match verb {
             "drafts" => {
-                let (namespace, key) = self.place();
+                let (namespace, key) = self.key_path();
                 Command::PutDraft(PutDraft {
                     actor,
                     verdict: self.verdict(world, &namespace, &key),
                     namespace,
                     key,
-                    value: value(self.or("value", "1")),
+                    value: value(self.option_or("value", "1")),
                     expected: self.expected(),
                 })
             }
             "discards" => {
-                let (namespace, key) = self.place();
+                let (namespace, key) = self.key_path();
                 Command::DeleteDraft(DeleteDraft {
                     actor,
                     namespace,
@@ -50,9 +50,9 @@ impl Step<'_> {
                     expected: self.expected(),
                 })
             }
-            "asks" => self.ask(world, actor),
+            "asks" => self.open_request(world, actor),
             "rolls-back" => {
-                let (namespace, key) = self.place();
+                let (namespace, key) = self.key_path();
                 Command::RollBackEntry(RollBackEntry {
                     actor,
                     verdict: self.verdict(world, &namespace, &key),
@@ -63,7 +63,7 @@ impl Step<'_> {
                 })
             }
             "deletes" => {
-                let (namespace, key) = self.place();
+                let (namespace, key) = self.key_path();
                 Command::DeleteEntry(DeleteEntry {
                     actor,
                     verdict: self.verdict(world, &namespace, &key),
@@ -87,14 +87,14 @@ impl Step<'_> {
             "stores" => Command::PutSchema(PutSchema {
                 actor,
                 path: path(self.target),
-                text: self.or("text", "{}").to_owned(),
+                text: self.option_or("text", "{}").to_owned(),
                 expected_revision: self.number("revision"),
             }),
             "adds-stamp-key" => Command::AddStampKey(AddStampKey {
                 actor,
                 key: self.stamp_key(world),
             }),
-            "identifies" => self.identify(world, actor),
+            "identifies" => self.set_identity(world, actor),
             "issues" => self.issue(actor),
             "revokes" => Command::RevokeApiKey(RevokeApiKey {
                 actor,
@@ -105,7 +105,7 @@ impl Step<'_> {
     }
 
     /// The namespace and the key of the target.
-    fn place(&self) -> (NamespacePath, ConfigKey) {
+    fn key_path(&self) -> (NamespacePath, ConfigKey) {
         let (namespace, name) = self.target.rsplit_once('/').expect("a path and a key");
         let namespace = if namespace.is_empty() { "/" } else { namespace };
         (path(namespace), key(name))
@@ -121,8 +121,8 @@ impl Step<'_> {
         }
     }
 
-    fn ask(&self, world: &World, actor: Actor) -> Command {
-        let (namespace, key) = self.place();
+    fn open_request(&self, world: &World, actor: Actor) -> Command {
+        let (namespace, key) = self.key_path();
         let to_version = self.number("back");
         let draft = self.option("draft").map(|text| value(text).digest());
         let is_delete = self.has("delete");
@@ -133,15 +133,15 @@ impl Step<'_> {
         };
         // `with=KEY:VALUE,KEY:delete` makes it a change set.
         let also = |pair: &str| {
-            let (name, wanted) = pair.split_once(':').expect("a key and a value");
-            asking("", name, wanted.parse().ok()).changes().next()
+            let (name, desired) = pair.split_once(':').expect("a key and a value");
+            put_or_delete_spec("", name, desired.parse().ok()).changes().next()
         };
         let has_value = operation == Operation::Put && draft.is_none();
         Command::OpenRequest(OpenRequest {
             actor,
             spec: RequestSpec {
                 operation,
-                value: has_value.then(|| value(self.or("value", "1"))),
+                value: has_value.then(|| value(self.option_or("value", "1"))),
                 expected_version: self.number("expecting"),
                 on_behalf_of: self.list("for").into_iter().map(str::to_owned).collect(),
                 to_version,
@@ -157,7 +157,7 @@ impl Step<'_> {
     }
 
     fn describe(&self, actor: Actor) -> Command {
-        let (namespace, key) = self.place();
+        let (namespace, key) = self.key_path();
         let numbers = self.list("pins").into_iter();
         Command::DescribeEntry(DescribeEntry {
             actor,
@@ -181,22 +181,22 @@ impl Step<'_> {
     }
 
     /// All aliases anew: `aliases=LOGIN>PERSON,…`; the rest stays.
-    fn identify(&self, world: &World, actor: Actor) -> Command {
+    fn set_identity(&self, world: &World, actor: Actor) -> Command {
         let cluster = world.state.cluster().expect("memory is always readable");
-        let present = cluster.map_or_else(Identity::default, |cluster| cluster.identity.clone());
+        let current = cluster.map_or_else(Identity::default, |cluster| cluster.identity.clone());
         Command::SetIdentity(SetIdentity {
             actor,
             identity: Identity {
                 aliases: self.aliases(),
                 anonymous_reads: self.has("anonymous"),
                 humans: match self.list("humans") {
-                    humans if humans.is_empty() => present.humans.clone(),
+                    humans if humans.is_empty() => current.humans.clone(),
                     humans => HumanPatterns {
                         include: humans.into_iter().map(str::to_owned).collect(),
                         ..HumanPatterns::default()
                     },
                 },
-                ..present
+                ..current
             },
         })
     }
@@ -230,7 +230,7 @@ impl Step<'_> {
     }
 
     /// What the schemas say about the key of the request that is reviewed.
-    pub(super) fn verdict_on(&self, world: &World) -> Option<Verdict> {
+    pub(super) fn request_verdict(&self, world: &World) -> Option<Verdict> {
         let request = world.request(self.target)?;
         let key = request.key()?.clone();
         self.verdict(world, &request.namespace, &key)
@@ -247,9 +247,9 @@ impl Step<'_> {
         let lineage = lineage(&world.state, namespace);
         let early = u64::from(outdated == Some(""));
         let namespaces: BTreeMap<_, _> = schema_lineage(lineage.iter().map(AsRef::as_ref))
-            .map(|holding| (holding.path.clone(), holding.revision - early))
+            .map(|owner| (owner.path.clone(), owner.revision - early))
             .collect();
-        let live = world.live(namespace.as_str(), key.as_str());
+        let live = world.live_version(namespace.as_str(), key.as_str());
         let content = world
             .state
             .content_revision(namespace)

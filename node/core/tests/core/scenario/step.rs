@@ -20,8 +20,8 @@ use confman_core::proposal::{
 use confman_core::publish_request::{Decision, Terms};
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
 use confman_testing::builders::{
-    KEY, caller, claim, cluster_id, initialise, key, nonce, path, request_id, reviewing, reviewing_over_http, seconds,
-    settings, sign, signing_key, spec, stamp_key, subject, user, value, writing,
+    KEY, caller, claim, cluster_id, http_review_command, initialise, key, nonce, path, put_entry_command, request_id,
+    seconds, settings, sign, signing_key, spec, stamp_key, stamped_review_command, subject, user, value,
 };
 use confman_testing::world::World;
 
@@ -48,7 +48,7 @@ impl<'a> Step<'a> {
         self.options.borrow_mut().remove(name)
     }
 
-    pub(super) fn or(&self, name: &str, otherwise: &'a str) -> &'a str {
+    pub(super) fn option_or(&self, name: &str, otherwise: &'a str) -> &'a str {
         self.option(name).unwrap_or(otherwise)
     }
 
@@ -126,7 +126,7 @@ impl<'a> Step<'a> {
             publish,
             rollback,
             channels,
-            max_keys_per_request: self.option("keys").map(|most| most.parse().expect("a number")),
+            max_keys_per_request: self.option("keys").map(|max| max.parse().expect("a number")),
             warnings: self.option("warnings").map(|mode| match mode {
                 "deny" => WarningMode::Deny,
                 _ => WarningMode::Warn,
@@ -177,7 +177,7 @@ impl<'a> Step<'a> {
 
     /// Signed by `key=`, or with `forged` by another one in its name.
     fn signed<S: Statement>(&self, statement: S) -> Signed<S> {
-        let key_id = self.or("signed", KEY);
+        let key_id = self.option_or("signed", KEY);
         if self.has("forged") {
             Signed::sign(statement, key_id, &signing_key("mallory"))
         } else {
@@ -191,7 +191,7 @@ impl<'a> Step<'a> {
             "registers" => self.register(world),
             "retires" => Command::RetireStampKey(RetireStampKey {
                 order: self.signed(KeyRetirementStatement {
-                    cluster_id: cluster_id(self.or("cluster", "c1")),
+                    cluster_id: cluster_id(self.option_or("cluster", "c1")),
                     key_id: self.target.to_owned(),
                 }),
             }),
@@ -213,19 +213,19 @@ impl<'a> Step<'a> {
             "triggers" => Command::PublishHeld(PublishHeld {
                 refusal: self.option("refusal").map(str::to_owned),
                 request_id: request_id(self.target),
-                verdict: self.verdict_on(world),
+                verdict: self.request_verdict(world),
             }),
             "fails" => Command::UndoRollout(UndoRollout {
                 request_id: request_id(self.target),
                 rollout: FailedRollout {
-                    namespace: path(self.or("in", "/payments")),
+                    namespace: path(self.option_or("in", "/payments")),
                     digest: world
-                        .request(self.or("digest-of", self.target))
+                        .request(self.option_or("digest-of", self.target))
                         .expect("a request")
                         .digest,
                     cause: "the canary crashes".to_owned(),
                 },
-                verdict: self.verdict_on(world),
+                verdict: self.request_verdict(world),
             }),
             "loses" => Command::WithdrawRequest(confman_core::proposal::WithdrawRequest {
                 request_id: request_id(self.target),
@@ -233,7 +233,7 @@ impl<'a> Step<'a> {
             }),
             "writes" => self.write(world),
             other => self
-                .authenticated(world, other)
+                .http_command(world, other)
                 .unwrap_or_else(|| unreachable!("nobody {other} anything")),
         };
         let unused = self.options.borrow();
@@ -244,7 +244,7 @@ impl<'a> Step<'a> {
     fn initialise(&self, world: &World) -> Command {
         let days = i64::try_from(self.number("days").unwrap_or(90)).expect("a few days");
         let not_after = Timestamp::from_millis(world.now.as_millis() + days * 86_400_000);
-        let key = stamp_key(self.or("key", KEY), not_after);
+        let key = stamp_key(self.option_or("key", KEY), not_after);
         let floor = self.workflow().unwrap_or(Workflow::REVIEWED);
         let mut command = initialise(self.target, &self.list("admins"), floor, Some(key));
         if let Command::InitialiseCluster(initialise) = &mut command {
@@ -257,10 +257,10 @@ impl<'a> Step<'a> {
     /// The whole governance of the cluster: what the line does not give stays as it is.
     fn govern(&self, world: &World) -> Command {
         let (cluster, root) = (world.cluster(), world.namespace("/"));
-        let present = ClusterGovernance::in_force(&cluster, &root.expect("it begins with a cluster"));
+        let current = ClusterGovernance::in_force(&cluster, &root.expect("it begins with a cluster"));
         let admins = self.list("admins");
         let aliases = self.aliases();
-        let mut humans = present.identity.humans.clone();
+        let mut humans = current.identity.humans.clone();
         if let Some(include) = self.option("humans") {
             humans.include = include.split(',').map(str::to_owned).collect();
         }
@@ -269,17 +269,17 @@ impl<'a> Step<'a> {
             .map(|name| serde_json::from_value(name.into()).ok());
         let governance = ClusterGovernance {
             root_admins: if admins.is_empty() {
-                present.root_admins
+                current.root_admins
             } else {
                 admins.into_iter().map(subject).collect()
             },
             identity: Identity {
-                aliases: present.identity.aliases.clone().into_iter().chain(aliases).collect(),
-                preset: platform.unwrap_or(present.identity.preset),
+                aliases: current.identity.aliases.clone().into_iter().chain(aliases).collect(),
+                preset: platform.unwrap_or(current.identity.preset),
                 humans,
-                ..present.identity
+                ..current.identity
             },
-            delegations: self.delegations().unwrap_or(present.delegations),
+            delegations: self.delegations().unwrap_or(current.delegations),
         };
         let statement = GovernanceStatement {
             cluster_id: cluster_id(self.target),
@@ -321,14 +321,14 @@ impl<'a> Step<'a> {
     fn register(&self, world: &World) -> Command {
         Command::RegisterStampKey(RegisterStampKey {
             key: self.signed(StampKeyStatement {
-                cluster_id: cluster_id(self.or("cluster", "c1")),
+                cluster_id: cluster_id(self.option_or("cluster", "c1")),
                 key: self.stamp_key(world),
             }),
         })
     }
 
     fn claim(&self) -> Claim {
-        let name = self.or("as", "none");
+        let name = self.option_or("as", "none");
         let mut claim = claim(name);
         if let Some(uid) = self.option("uid") {
             uid.clone_into(&mut claim.uid);
@@ -360,33 +360,37 @@ impl<'a> Step<'a> {
     }
 
     fn submit(&self, world: &World) -> Command {
-        let mut wanted = spec(self.or("to", "payments"), self.or("key", "rate"), self.or("value", "1"));
-        wanted.expected_version = self.number("expecting");
-        wanted.terms = self.terms();
-        wanted.on_behalf_of = self.list("for").into_iter().map(str::to_owned).collect();
-        let mut statement = world.requester_statement(self.who, self.target, &wanted);
-        self.or("object", self.target).clone_into(&mut statement.name);
-        statement.nonce = nonce(self.or("nonce", self.target));
+        let mut desired = spec(
+            self.option_or("to", "payments"),
+            self.option_or("key", "rate"),
+            self.option_or("value", "1"),
+        );
+        desired.expected_version = self.number("expecting");
+        desired.terms = self.terms();
+        desired.on_behalf_of = self.list("for").into_iter().map(str::to_owned).collect();
+        let mut statement = world.requester_statement(self.who, self.target, &desired);
+        self.option_or("object", self.target).clone_into(&mut statement.name);
+        statement.nonce = nonce(self.option_or("nonce", self.target));
         if let Some(other) = self.option("altered") {
-            wanted.value = Some(value(other));
+            desired.value = Some(value(other));
         }
-        let place = world.claimed(&wanted.namespace_ref);
-        let verdict = place.and_then(|at| self.verdict(world, &at, &wanted.key));
+        let claimed = world.claimed_path(&desired.namespace_ref);
+        let verdict = claimed.and_then(|at| self.verdict(world, &at, &desired.key));
         Command::SubmitRequest(SubmitRequest {
             request_id: request_id(self.target),
-            spec: wanted,
+            spec: desired,
             requester: self.signed(statement),
             verdict,
         })
     }
 
     fn review(&self, world: &World, decision: Decision) -> Command {
-        let verdict = self.verdict_on(world);
+        let verdict = self.request_verdict(world);
         let over_http = self.has("http");
         let stamped_for = if over_http {
             self.target
         } else {
-            self.or("stamp-of", self.target)
+            self.option_or("stamp-of", self.target)
         };
         let mut statement = world.review_statement(self.who, stamped_for, decision);
         if let Some(other) = self.option("digest") {
@@ -397,9 +401,9 @@ impl<'a> Step<'a> {
         }
         statement.comment = self.option("saying").map(str::to_owned);
         let mut command = if over_http {
-            reviewing_over_http(self.target, caller(self.who), &statement)
+            http_review_command(self.target, caller(self.who), &statement)
         } else {
-            reviewing(self.target, self.signed(statement))
+            stamped_review_command(self.target, self.signed(statement))
         };
         if let Command::ApproveRequest(review) | Command::PublishApproved(review) | Command::UndoRequest(review) =
             &mut command
@@ -412,7 +416,7 @@ impl<'a> Step<'a> {
     fn write(&self, world: &World) -> Command {
         let full = NamespacePath::parse(self.target).expect("a path and a key");
         let (namespace, name) = full.split_last().expect("a key");
-        let command = writing(self.who, namespace.as_str(), name, self.or("value", "1"));
+        let command = put_entry_command(self.who, namespace.as_str(), name, self.option_or("value", "1"));
         let Command::PutEntry(put) = command else {
             unreachable!("a direct write is {command:?}");
         };

@@ -116,7 +116,7 @@ impl Lookup<'_, '_> {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => entry.insert(masking_schemas(self.view, self.validator, namespace)?),
         };
-        Ok(schemas.iter().any(|set| set.key_rules(key.as_str()).hidden()))
+        Ok(schemas.iter().any(|set| set.key_rules(key.as_str()).is_hidden()))
     }
 }
 

@@ -52,7 +52,7 @@ pub(super) fn indirect_changes(
                 return Ok(listed);
             }
             let (schemas, requested) = (judge.schemas_in(state, view.path()).ok(), requested.get(change.key()));
-            let is_secret = schemas.is_none_or(|it| it.key_rules(change.key().as_str()).hidden())
+            let is_secret = schemas.is_none_or(|it| it.key_rules(change.key().as_str()).is_hidden())
                 || requested.is_some_and(RequestedChange::is_hidden);
             let result = changes::of_effect(state, change, requested.and_then(|it| it.value))?;
             listed.push(result.mask_if(is_secret).view(view.path()));

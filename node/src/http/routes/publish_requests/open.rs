@@ -45,7 +45,7 @@ pub async fn open(app: &App, call: &Call, body: Body) -> Result<Response<Body>, 
         (Some(_) | None, _, _) => return Err(invalid_changes("give exactly one of changes, reverts and restoreTo")),
     };
     check_count(changes.len())?;
-    let spec = RequestSpec::of_changes(asked.namespace.to_string(), changes);
+    let spec = RequestSpec::from_changes(asked.namespace.to_string(), changes);
     let command = Command::OpenRequest(OpenRequest {
         actor: incoming.actor.clone(),
         spec: RequestSpec {

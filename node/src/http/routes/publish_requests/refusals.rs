@@ -19,7 +19,7 @@ pub(super) fn of(
     request: &PublishRequest,
     (caller, is_kubernetes_login): (&Known, bool),
 ) -> Result<RefusalsView, ReadError> {
-    let has_no_channel = is_kubernetes_login && request.named_by_stamps().is_none();
+    let has_no_channel = is_kubernetes_login && request.review_stamp_binding().is_none();
     let refusal = |decided| {
         let review = AuthenticatedReview {
             actor: caller.login.clone(),

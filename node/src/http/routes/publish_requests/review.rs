@@ -72,7 +72,7 @@ pub(super) fn of(
         Subject::Governance(change) => of_governance(view, request, change, cluster.as_deref())?,
     };
     let may_wait = request.spec().is_some() && !request.state.is_final();
-    let hold = Hold::of(request.terms.publish_at, &lineage, now()).filter(|_| may_wait);
+    let hold = Hold::find(request.terms.publish_at, &lineage, now()).filter(|_| may_wait);
     let frozen_below = effect
         .zip(cluster.as_deref())
         .and_then(|(effect, cluster)| frozen(request, effect, cluster, may_read));

@@ -8,7 +8,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::SOAK_LABEL;
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
-use confman_core::verdict::Reach;
+use confman_core::verdict::OverrideImpact;
 use confman_core::warning::Warning;
 use confman_formats::spring::Locks;
 use confman_store::{ReadError, SnapshotView};
@@ -89,9 +89,9 @@ impl Judge {
         if !has_undo {
             return Ok(warnings);
         }
-        let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.hidden());
+        let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.is_hidden());
         warnings.extend(ineffective_auto_undo(request, effect, is_projected));
-        for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.hidden()) {
+        for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.is_hidden()) {
             let live = state.live(&request.namespace, key)?.and_then(|live| live.value);
             if live.is_some_and(|value| !rules.is_protected(&value)) {
                 let message = "an undo will be refused: it would store the old value of this secret in plain text";
@@ -130,12 +130,12 @@ impl Judge {
         edit: &Edit<'_>,
         may_read: MayRead<'_>,
     ) -> Result<Vec<Warning>, JudgeError> {
-        let Some(mut effect) = Effect::of(state, &lineage(state.namespaces(), namespace), edit)? else {
+        let Some(mut effect) = Effect::compute(state, &lineage(state.namespaces(), namespace), edit)? else {
             return Ok(Vec::new());
         };
-        effect.add_reach(&Reach {
+        effect.add_reach(&OverrideImpact {
             merged: self.merged_into(state, &effect, edit, Instant::now())?,
-            ..Reach::default()
+            ..OverrideImpact::default()
         });
         let (schemas, keys) = (
             ViewSchemas::of(self, state, &effect)?,
@@ -214,7 +214,7 @@ fn secret_in_descendant<'k>(schemas: &ViewSchemas<'_>, keys: impl Iterator<Item 
     let message = "the schema of a namespace below makes this key a secret, so no projection will have it";
     let secrets = schemas
         .key_rules(keys)
-        .filter(|(key, rules)| rules.hidden() && !schemas.own_rules(key).hidden());
+        .filter(|(key, rules)| rules.is_hidden() && !schemas.own_rules(key).is_hidden());
     secrets
         .map(|(key, _)| Warning::new(Warning::SECRET_IN_DESCENDANT, key, message.to_owned()))
         .collect()

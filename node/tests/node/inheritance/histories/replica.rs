@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::sync::mpsc::{Receiver, channel};
 
-use confman_core::apply::Applied;
+use confman_core::apply::Transition;
 use confman_core::identity::Identity;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
@@ -32,7 +32,7 @@ const EPOCH_MILLIS: i64 = 1_900_000_000_000;
 pub(super) struct Replica {
     judge: Judge,
     store: Store,
-    decisions: Receiver<Applied>,
+    decisions: Receiver<Transition>,
     runtime: tokio::runtime::Runtime,
     index: u64,
     is_upgraded: bool,
@@ -98,7 +98,7 @@ impl Replica {
         }
     }
 
-    pub(super) fn apply(&mut self, command: Command, now: Seconds) -> Applied {
+    pub(super) fn apply(&mut self, command: Command, now: Seconds) -> Transition {
         self.index += 1;
         let proposal = Proposal {
             proposed_at: timestamp(now),

@@ -2,10 +2,10 @@
 //! left that could vouch for the next, or where the one there is cannot be trusted.
 
 use crate::access::Action;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, check_may};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context, authorize};
 use crate::apply::governance::change;
-use crate::apply::governance::stamp_key::is_known;
+use crate::apply::governance::stamp_key::is_registered;
 use crate::apply::journal::Journal;
 use crate::ids::NamespacePath;
 use crate::outcome::Outcome;
@@ -13,15 +13,15 @@ use crate::proposal::AddStampKey;
 use crate::publish_request::GovernanceChange;
 use crate::state::StateView;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &AddStampKey) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &AddStampKey) -> ApplyResult<StateUpdate, V> {
     let root = NamespacePath::root();
-    let caller = context.authenticated(&command.actor, &root)?;
+    let caller = context.authenticated_caller(&command.actor, &root)?;
     let lineage = context.lineage(&root)?;
-    check_may(&caller.actor, Action::Govern, &lineage, &root)?;
-    if is_known(context, &command.key)? {
+    authorize(&caller.actor, Action::Govern, &lineage, &root)?;
+    if is_registered(context, &command.key)? {
         let key_id = command.key.key_id.clone();
-        return Ok(Accepted::unchanged(Outcome::StampKeyRegistered { key_id }));
+        return Ok(StateUpdate::unchanged(Outcome::StampKeyRegistered { key_id }));
     }
     let change = GovernanceChange::StampKey(command.key.clone());
-    change::ask(context, Journal::new(context), &caller, &lineage, change)
+    change::open_request(context, Journal::new(context), &caller, &lineage, change)
 }

@@ -2,20 +2,20 @@
 
 use crate::access::Action;
 use crate::api_key::ApiKeyRecord;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, Stop, check_may, granting_groups, invalid};
-use crate::apply::journal::{Journal, Transition};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context, authorize, granting_groups, invalid_field};
+use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::ids::NamespacePath;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::IssueApiKey;
 use crate::state::{Change, StateView};
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKey) -> Step<Accepted, V> {
-    let at = place(&command.key);
-    let caller = context.authenticated(&command.actor, &at)?;
-    let lineage = context.lineage(&at)?;
-    check_may(&caller.actor, Action::Govern, &lineage, &at)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKey) -> ApplyResult<StateUpdate, V> {
+    let namespace = governing_namespace(&command.key);
+    let caller = context.authenticated_caller(&command.actor, &namespace)?;
+    let lineage = context.lineage(&namespace)?;
+    authorize(&caller.actor, Action::Govern, &lineage, &namespace)?;
     let key = ApiKeyRecord {
         created_by: caller.principal().clone(),
         created_at: context.time,
@@ -23,20 +23,20 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKe
         ..command.key.clone()
     };
     key.validate()
-        .map_err(|error| invalid(error.field, error.to_string()))?;
-    if context.view.api_key(&key.name).map_err(Stop::Fault)?.is_some() {
+        .map_err(|error| invalid_field(error.field, error.to_string()))?;
+    if context.view.api_key(&key.name).map_err(ApplyError::Storage)?.is_some() {
         Err(Rejection::ApiKeyNameTaken { name: key.name.clone() })?;
     }
     let outcome = Outcome::ApiKeyIssued { name: key.name.clone() };
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let mut journal = Journal::new(context);
-    let transition = Transition::new(AuditAction::ApiKeyIssued, caller.principal(), &at);
-    journal.record(transition.by(&caller, groups).comment(Some(&key.name)));
+    let event = AuditEventBuilder::new(AuditAction::ApiKeyIssued, caller.principal(), &namespace);
+    journal.record(event.caller(&caller, groups).comment(Some(&key.name)));
     journal.put(Change::PutApiKey(Box::new(key)));
-    Ok(journal.accept(outcome))
+    Ok(journal.finish(outcome))
 }
 
 /// Whose admins issue and revoke the key.
-pub(crate) fn place(key: &ApiKeyRecord) -> NamespacePath {
+pub(crate) fn governing_namespace(key: &ApiKeyRecord) -> NamespacePath {
     key.scope.namespace.clone().unwrap_or_else(NamespacePath::root)
 }

@@ -2,8 +2,8 @@
 //! a login that was a person of its own, but it also gives the login every right of the person behind it.
 
 use crate::access::{Action, Role};
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Lineage, Step, check_may, invalid};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context, Lineage, authorize, invalid_field};
 use crate::apply::governance::rules::has_person;
 use crate::apply::governance::{change, identity};
 use crate::apply::journal::Journal;
@@ -14,30 +14,30 @@ use crate::proposal::SetIdentity;
 use crate::publish_request::GovernanceChange;
 use crate::state::StateView;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SetIdentity) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SetIdentity) -> ApplyResult<StateUpdate, V> {
     let root = NamespacePath::root();
-    let caller = context.authenticated(&command.actor, &root)?;
-    let wanted = identity::wanted(context, &command.identity)?;
+    let caller = context.authenticated_caller(&command.actor, &root)?;
+    let desired = identity::resolve_desired(context, &command.identity)?;
     let lineage = context.lineage(&root)?;
-    check_may(&caller.actor, Action::Govern, &lineage, &root)?;
-    let present = &context.cluster()?.identity;
-    if *present == wanted {
-        return Ok(Accepted::unchanged(Outcome::IdentitySet));
+    authorize(&caller.actor, Action::Govern, &lineage, &root)?;
+    let current = &context.cluster()?.identity;
+    if *current == desired {
+        return Ok(StateUpdate::unchanged(Outcome::IdentitySet));
     }
-    check_leaves_people(&lineage, present, &wanted)?;
-    identity::check_stays_a_person(present, &wanted, &caller)?;
-    let change = GovernanceChange::Identity(wanted);
-    change::ask(context, Journal::new(context), &caller, &lineage, change)
+    check_human_admin_remains(&lineage, current, &desired)?;
+    identity::check_stays_a_person(current, &desired, &caller)?;
+    let change = GovernanceChange::Identity(desired);
+    change::open_request(context, Journal::new(context), &caller, &lineage, change)
 }
 
 /// Refuses an identity by which no admin of `/` is a person any more: nobody could agree to another one.
-fn check_leaves_people(root: &Lineage, present: &Identity, wanted: &Identity) -> Result<(), Rejection> {
+fn check_human_admin_remains(root: &Lineage, current: &Identity, desired: &Identity) -> Result<(), Rejection> {
     let roles = root.first().map(|root| &root.settings.governance.roles);
     let admins = || roles.and_then(|roles| roles.get(&Role::Admin)).into_iter().flatten();
-    if has_person(admins(), present) && !has_person(admins(), wanted) {
+    if has_person(admins(), current) && !has_person(admins(), desired) {
         let detail =
             "no admin of / would be a person, and nobody could approve changes there again: include one of them";
-        return Err(invalid("humans", detail));
+        return Err(invalid_field("humans", detail));
     }
     Ok(())
 }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use crate::access::Role;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, check_kubernetes_name, invalid};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context, check_kubernetes_name, invalid_field};
 use crate::apply::governance::delegation::check_delegations;
 use crate::apply::governance::rules::{self, check_retention, check_root_admins, check_workflow};
 use crate::apply::governance::stamp_key;
-use crate::apply::journal::{Journal, Transition};
+use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::cluster::ClusterRecord;
 use crate::ids::NamespacePath;
@@ -18,13 +18,16 @@ use crate::principal::Principal;
 use crate::proposal::InitialiseCluster;
 use crate::state::{Change, StateView};
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &InitialiseCluster) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(
+    context: &Context<'_, V>,
+    command: &InitialiseCluster,
+) -> ApplyResult<StateUpdate, V> {
     let outcome = Outcome::ClusterInitialised {
         cluster_id: command.cluster_id.clone(),
     };
-    if let Some(cluster) = context.known_cluster() {
+    if let Some(cluster) = context.cluster_if_initialised() {
         if cluster.cluster_id == command.cluster_id {
-            return Ok(Accepted::unchanged(outcome));
+            return Ok(StateUpdate::unchanged(outcome));
         }
         let cluster_id = cluster.cluster_id.clone();
         Err(Rejection::ClusterAlreadyInitialised { cluster_id })?;
@@ -36,16 +39,16 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &Initialise
     command
         .identity
         .validate()
-        .map_err(|error| invalid("identity", error.to_string()))?;
+        .map_err(|error| invalid_field("identity", error.to_string()))?;
     // A cluster begins at version 2 with a preset, and only so.
     let version = command.cluster_version();
     if version > 1 && command.identity.preset.is_none() {
-        Err(invalid("identity", "these settings need a preset"))?;
+        Err(invalid_field("identity", "these settings need a preset"))?;
     }
     check_root_admins("rootAdmins", &command.root_admins, &command.identity)?;
     check_delegations(&command.delegations)?;
     if let Some(key) = &command.stamp_key {
-        stamp_key::check(key, context.time)?;
+        stamp_key::validate(key, context.time)?;
     }
     let mut journal = Journal::new(context);
     journal.put(Change::PutCluster(ClusterRecord {
@@ -62,24 +65,24 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &Initialise
         identity_set_at: None,
         initial_version: command.initial_version,
     }));
-    let root = root(context, command);
-    let change = rules::change(None, &root.settings);
+    let root = root_namespace(context, command);
+    let change = rules::settings_audit_change(None, &root.settings);
     journal.put(Change::PutNamespace(Box::new(root)));
     if let Some(key) = &command.stamp_key {
         journal.put(Change::PutStampKey(key.clone()));
     }
-    let courier = Principal::courier();
-    let transition = Transition::new(AuditAction::ClusterInitialised, &courier, &NamespacePath::root());
-    journal.record(transition.change(change));
-    Ok(journal.accept(outcome))
+    let operator = Principal::operator();
+    let event = AuditEventBuilder::new(AuditAction::ClusterInitialised, &operator, &NamespacePath::root());
+    journal.record(event.change(change));
+    Ok(journal.finish(outcome))
 }
 
-fn root<V: StateView>(context: &Context<'_, V>, command: &InitialiseCluster) -> ConfigNamespace {
+fn root_namespace<V: StateView>(context: &Context<'_, V>, command: &InitialiseCluster) -> ConfigNamespace {
     let admins = command.root_admins.iter().cloned().collect();
     ConfigNamespace {
         path: NamespacePath::root(),
         claim: None,
-        settings: NamespaceSettings::governed(Governance {
+        settings: NamespaceSettings::from_governance(Governance {
             roles: BTreeMap::from([(Role::Admin, admins)]),
             workflow: Some(command.workflow),
             history_retention: command.history_retention,
@@ -87,10 +90,10 @@ fn root<V: StateView>(context: &Context<'_, V>, command: &InitialiseCluster) -> 
         }),
         governance_stamp: None,
         created_at: context.time,
-        created_by: Principal::courier(),
+        created_by: Principal::operator(),
         updated_at: context.time,
-        updated_by: Principal::courier(),
-        revision: context.at.index,
+        updated_by: Principal::operator(),
+        revision: context.position.index,
         governance_request: None,
     }
 }

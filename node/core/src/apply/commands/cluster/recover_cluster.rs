@@ -1,10 +1,10 @@
 //! Makes a new cluster of what another one has left: a new identity, and no open request, since what was said of those after
 //! the kept entries is lost.
 
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, Stop, invalid};
-use crate::apply::governance::stamp_key::{self, is_known};
-use crate::apply::journal::{Journal, Transition};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
+use crate::apply::governance::stamp_key::{self, is_registered};
+use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::withdraw;
 use crate::audit::AuditAction;
 use crate::cluster::{ClusterRecord, Recovery, StampKey};
@@ -17,10 +17,10 @@ use crate::state::{Change, StateView};
 /// Comment of the withdrawals.
 const CLUSTER_RECOVERED: &str = "cluster-recovered";
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverCluster) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverCluster) -> ApplyResult<StateUpdate, V> {
     let lost = context.cluster()?;
     if lost.cluster_id == command.cluster_id {
-        Err(invalid(
+        Err(invalid_field(
             "clusterId",
             format!(
                 "{} is the lost cluster; the new one needs an id of its own",
@@ -28,32 +28,32 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
             ),
         ))?;
     }
-    if command.kept_index >= context.at.index {
+    if command.kept_index >= context.position.index {
         let detail = format!(
             "{} is not before the recovery at {}",
-            command.kept_index, context.at.index
+            command.kept_index, context.position.index
         );
-        Err(invalid("keptIndex", detail))?;
+        Err(invalid_field("keptIndex", detail))?;
     }
     let recovery = Recovery {
         from: lost.cluster_id.clone(),
         cause: command.cause,
         kept_index: command.kept_index,
-        at_index: context.at.index,
+        at_index: context.position.index,
         at: context.time,
     };
-    let courier = Principal::courier();
+    let operator = Principal::operator();
     let mut journal = Journal::new(context);
-    let said = format!(
+    let comment = format!(
         "made of the {} of cluster {} as of log index {}",
         recovery.cause.name(),
         recovery.from,
         recovery.kept_index
     );
-    let transition = Transition::new(AuditAction::ClusterRecovered, &courier, &NamespacePath::root());
-    journal.record(transition.comment(Some(&said)));
+    let event = AuditEventBuilder::new(AuditAction::ClusterRecovered, &operator, &NamespacePath::root());
+    journal.record(event.comment(Some(&comment)));
     add_stamp_keys(context, &mut journal, &command.stamp_keys)?;
-    close_requests(context, &mut journal)?;
+    withdraw_open_requests(context, &mut journal)?;
     let mut recoveries = lost.recoveries.clone();
     recoveries.push(recovery);
     journal.put(Change::PutCluster(ClusterRecord {
@@ -61,23 +61,27 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
         recoveries,
         ..lost.clone()
     }));
-    Ok(journal.accept(Outcome::ClusterRecovered {
+    Ok(journal.finish(Outcome::ClusterRecovered {
         cluster_id: command.cluster_id.clone(),
     }))
 }
 
 /// Nobody has to vouch for them: whoever makes a cluster decides whom it believes.
-fn add_stamp_keys<V: StateView>(context: &Context<'_, V>, journal: &mut Journal, keys: &[StampKey]) -> Step<(), V> {
+fn add_stamp_keys<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    keys: &[StampKey],
+) -> ApplyResult<(), V> {
     for key in keys {
-        if !is_known(context, key)? {
-            stamp_key::record(journal, key, CLUSTER_RECOVERED);
+        if !is_registered(context, key)? {
+            stamp_key::write_key(journal, key, CLUSTER_RECOVERED);
         }
     }
     Ok(())
 }
 
-fn close_requests<V: StateView>(context: &Context<'_, V>, journal: &mut Journal) -> Step<(), V> {
-    for id in context.view.open_requests().map_err(Stop::Fault)? {
+fn withdraw_open_requests<V: StateView>(context: &Context<'_, V>, journal: &mut Journal) -> ApplyResult<(), V> {
+    for id in context.view.open_requests().map_err(ApplyError::Storage)? {
         let mut request = context.request(&id)?;
         withdraw(context, journal, (None, Some(CLUSTER_RECOVERED)), &mut request);
     }

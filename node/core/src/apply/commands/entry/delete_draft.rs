@@ -1,26 +1,26 @@
 //! Throws the draft of one key away.
 
 use crate::access::Action;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, Stop, check_may, granting_groups};
-use crate::apply::journal::{Journal, Transition};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context, authorize, granting_groups};
+use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::{AuditAction, AuditChange};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::DeleteDraft;
 use crate::state::{Change, StateView};
 
-use super::put_entry::check_expected;
+use super::put_entry::check_precondition;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteDraft) -> Step<Accepted, V> {
-    let caller = context.authenticated(&command.actor, &command.namespace)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteDraft) -> ApplyResult<StateUpdate, V> {
+    let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
     let lineage = context.existing_lineage(&command.namespace)?;
-    check_may(&caller.actor, Action::EditDraft, &lineage, &command.namespace)?;
-    let present = context
+    authorize(&caller.actor, Action::EditDraft, &lineage, &command.namespace)?;
+    let current = context
         .view
         .draft(&command.namespace, &command.key)
-        .map_err(Stop::Fault)?;
-    let digest = present.map(|draft| draft.value.digest());
-    check_expected(command.expected, digest)?;
+        .map_err(ApplyError::Storage)?;
+    let digest = current.map(|draft| draft.value.digest());
+    check_precondition(command.expected, digest)?;
     if digest.is_none() {
         Err(Rejection::DraftNotFound {
             namespace: command.namespace.clone(),
@@ -35,11 +35,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteDraf
     };
     let mut journal = Journal::new(context);
     let groups = granting_groups(&caller.actor, Action::EditDraft, &lineage);
-    let transition = Transition::new(AuditAction::DraftDeleted, caller.principal(), &command.namespace);
-    journal.record(transition.by(&caller, groups).key(&command.key).change(change));
+    let event = AuditEventBuilder::new(AuditAction::DraftDeleted, caller.principal(), &command.namespace);
+    journal.record(event.caller(&caller, groups).key(&command.key).change(change));
     journal.put(Change::DeleteDraft {
         namespace: command.namespace.clone(),
         key: command.key.clone(),
     });
-    Ok(journal.accept(Outcome::DraftDeleted))
+    Ok(journal.finish(Outcome::DraftDeleted))
 }

@@ -1,12 +1,14 @@
 //! Says something about a key beside its value; what clears `final` or a pin, or replaces values below, is decided by others.
 
 use crate::access::Action;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Lineage, Step, Stop, check_length, check_may, granting_groups, invalid};
+use crate::apply::StateUpdate;
+use crate::apply::context::{
+    ApplyError, ApplyResult, Context, Lineage, authorize, check_length, granting_groups, invalid_field,
+};
 use crate::apply::governance::{change, enact};
 use crate::apply::inheritance::effect_of;
-use crate::apply::journal::{Journal, Transition};
-use crate::apply::validation::check_governance;
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::validation::check_governance_verdict;
 use crate::audit::AuditAction;
 use crate::digest::Digest;
 use crate::effect::{Edit, Effect};
@@ -16,46 +18,53 @@ use crate::proposal::DescribeEntry;
 use crate::publish_request::GovernanceChange;
 use crate::state::StateView;
 
-use super::put_entry::check_expected;
+use super::put_entry::check_precondition;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEntry) -> Step<Accepted, V> {
-    let caller = context.authenticated(&command.actor, &command.namespace)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEntry) -> ApplyResult<StateUpdate, V> {
+    let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
     check_meta(&command.meta)?;
     let lineage = context.existing_lineage(&command.namespace)?;
-    check_may(&caller.actor, Action::Govern, &lineage, &command.namespace)?;
+    authorize(&caller.actor, Action::Govern, &lineage, &command.namespace)?;
     let entry = context.entry(&command.namespace, &command.key)?;
     let entry = entry.ok_or_else(|| Rejection::KeyNotFound {
         namespace: command.namespace.clone(),
         key: command.key.clone(),
     })?;
-    check_expected(command.expected, Some(Digest::of_canonical(&entry.meta)))?;
+    check_precondition(command.expected, Some(Digest::of_canonical(&entry.meta)))?;
     if entry.meta == command.meta {
-        return Ok(Accepted::unchanged(Outcome::EntryDescribed));
+        return Ok(StateUpdate::unchanged(Outcome::EntryDescribed));
     }
     enact::check_pins(context, &entry, &command.meta)?;
     let mut journal = Journal::new(context);
-    let effect = effect(context, command, &entry, &lineage)?;
-    if loosens(&entry.meta, &command.meta, effect.as_ref()) {
+    let effect = effect_of_final_change(context, command, &entry, &lineage)?;
+    if is_loosening(&entry.meta, &command.meta, effect.as_ref()) {
         let change = GovernanceChange::Entry {
             key: command.key.clone(),
             meta: command.meta.clone(),
         };
-        return change::ask_with_verdict(context, journal, &caller, &lineage, change, command.verdict.as_ref());
+        return change::open_request_with_verdict(
+            context,
+            journal,
+            &caller,
+            &lineage,
+            change,
+            command.verdict.as_ref(),
+        );
     }
-    let change = enact::describe(context, &mut journal, entry, &command.meta);
+    let change = enact::write_entry_meta(context, &mut journal, entry, &command.meta);
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
-    let transition = Transition::new(AuditAction::EntryDescribed, caller.principal(), &command.namespace);
-    journal.record(transition.by(&caller, groups).key(&command.key).change(change));
-    Ok(journal.accept(Outcome::EntryDescribed))
+    let event = AuditEventBuilder::new(AuditAction::EntryDescribed, caller.principal(), &command.namespace);
+    journal.record(event.caller(&caller, groups).key(&command.key).change(change));
+    Ok(journal.finish(Outcome::EntryDescribed))
 }
 
 /// What a change of `final` does to other namespaces; none if `final` stays.
-fn effect<V: StateView>(
+fn effect_of_final_change<V: StateView>(
     context: &Context<'_, V>,
     command: &DescribeEntry,
     entry: &ConfigEntry,
     lineage: &Lineage,
-) -> Step<Option<Effect>, V> {
+) -> ApplyResult<Option<Effect>, V> {
     if entry.meta.is_final == command.meta.is_final {
         return Ok(None);
     }
@@ -65,15 +74,15 @@ fn effect<V: StateView>(
     );
     match effect_of(context, lineage, &edit, verdict)? {
         Some(effect) => {
-            check_governance(context, Some(&effect), verdict)?;
+            check_governance_verdict(context, Some(&effect), verdict)?;
             Ok(Some(effect))
         }
         // Overriding a descendant's value of the same key has needed approval at every cluster version.
-        None => Effect::of(context.view, lineage, &edit).map_err(Stop::Fault),
+        None => Effect::compute(context.view, lineage, &edit).map_err(ApplyError::Storage),
     }
 }
 
-fn loosens(before: &EntryMeta, after: &EntryMeta, effect: Option<&Effect>) -> bool {
+fn is_loosening(before: &EntryMeta, after: &EntryMeta, effect: Option<&Effect>) -> bool {
     (before.is_final && !after.is_final)
         || !before.pins.is_subset(&after.pins)
         || effect.is_some_and(|effect| !effect.overridden().is_empty())
@@ -90,7 +99,7 @@ fn check_meta(meta: &EntryMeta) -> Result<(), Rejection> {
     let too_many = |field: &str, given: usize, limit: usize| {
         let detail = format!("{given} given, the limit is {limit}");
         if given > limit {
-            Err(invalid(field, detail))
+            Err(invalid_field(field, detail))
         } else {
             Ok(())
         }
@@ -99,7 +108,7 @@ fn check_meta(meta: &EntryMeta) -> Result<(), Rejection> {
     too_many("pins", pins.len(), EntryMeta::MAX_PINS)?;
     tags.iter().try_for_each(|tag| {
         if tag.is_empty() {
-            return Err(invalid("tags", "a tag is empty"));
+            return Err(invalid_field("tags", "a tag is empty"));
         }
         check_length("tags", Some(tag), EntryMeta::MAX_TAG_BYTES)
     })

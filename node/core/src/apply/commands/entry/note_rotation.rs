@@ -1,8 +1,8 @@
 //! Notes that a live value is older than its schema allows, and tells the webhooks. Once a version.
 
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, live_digest};
-use crate::apply::journal::{Journal, Transition};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context, live_digest};
+use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::{AuditAction, AuditChange};
 use crate::entry::ConfigEntry;
 use crate::outcome::Outcome;
@@ -11,7 +11,7 @@ use crate::proposal::NoteRotation;
 use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &NoteRotation) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &NoteRotation) -> ApplyResult<StateUpdate, V> {
     context.cluster()?;
     let NoteRotation {
         namespace,
@@ -19,11 +19,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &NoteRotati
         version,
     } = command;
     let lineage = context.existing_lineage(namespace)?;
-    let is_news = |entry: &ConfigEntry| entry.live == Some(*version) && entry.rotation_noted != *version;
-    let Some(entry) = context.entry(namespace, key)?.filter(is_news) else {
-        return Ok(Accepted::unchanged(Outcome::RotationNoted));
+    let is_unreported = |entry: &ConfigEntry| entry.live == Some(*version) && entry.rotation_noted != *version;
+    let Some(entry) = context.entry(namespace, key)?.filter(is_unreported) else {
+        return Ok(StateUpdate::unchanged(Outcome::RotationNoted));
     };
-    let digest = live_digest(context.live(namespace, key)?.as_ref());
+    let digest = live_digest(context.live_head(namespace, key)?.as_ref());
     let mut journal = Journal::new(context);
     journal.put(Change::PutEntry(ConfigEntry {
         rotation_noted: *version,
@@ -35,8 +35,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &NoteRotati
         previous_digest: digest,
         new_digest: digest,
     };
-    let transition = Transition::new(AuditAction::RotationDue, &Principal::nodes(), namespace);
-    journal.record(transition.key(key).change(unchanged));
-    journal.tell(context, &lineage, WebhookEvent::RotationDue)?;
-    Ok(journal.accept(Outcome::RotationNoted))
+    let event = AuditEventBuilder::new(AuditAction::RotationDue, &Principal::nodes(), namespace);
+    journal.record(event.key(key).change(unchanged));
+    journal.enqueue_webhooks(context, &lineage, WebhookEvent::RotationDue)?;
+    Ok(journal.finish(Outcome::RotationNoted))
 }

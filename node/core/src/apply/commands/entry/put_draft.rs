@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::access::Action;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, Stop, check_may, check_names_no_namespace, granting_groups, invalid};
+use crate::apply::StateUpdate;
+use crate::apply::context::{
+    ApplyError, ApplyResult, Context, authorize, check_key_is_not_namespace, granting_groups, invalid_field,
+};
 use crate::apply::inheritance::effect_of_write;
-use crate::apply::journal::{Journal, Transition};
-use crate::apply::validation::{Judged, check_protected, rules};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::validation::{ValidationTarget, check_protected, current_rules};
 use crate::audit::{AuditAction, AuditChange};
 use crate::effect::Edit;
 use crate::entry::Draft;
@@ -16,32 +18,32 @@ use crate::proposal::PutDraft;
 use crate::state::{Change, StateView};
 use crate::value::ConfigValue;
 
-use super::put_entry::check_expected;
+use super::put_entry::check_precondition;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) -> Step<Accepted, V> {
-    let caller = context.authenticated(&command.actor, &command.namespace)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) -> ApplyResult<StateUpdate, V> {
+    let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
     let lineage = context.existing_lineage(&command.namespace)?;
-    check_may(&caller.actor, Action::EditDraft, &lineage, &command.namespace)?;
-    check_names_no_namespace(context, &command.namespace, &command.key)?;
-    let present = context
+    authorize(&caller.actor, Action::EditDraft, &lineage, &command.namespace)?;
+    check_key_is_not_namespace(context, &command.namespace, &command.key)?;
+    let current = context
         .view
         .draft(&command.namespace, &command.key)
-        .map_err(Stop::Fault)?;
-    check_expected(command.expected, present.as_ref().map(|draft| draft.value.digest()))?;
-    let live = context.live(&command.namespace, &command.key)?;
+        .map_err(ApplyError::Storage)?;
+    check_precondition(command.expected, current.as_ref().map(|draft| draft.value.digest()))?;
+    let live = context.live_head(&command.namespace, &command.key)?;
     let edit = Edit::value(&command.key, Some(&command.value));
     let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
-    let judged = Judged {
+    let target = ValidationTarget {
         namespace: &command.namespace,
         lineage: &lineage,
         live: live.map_or(0, |live| live.number),
         effect: effect.as_ref(),
     };
     // A draft may break the schema; a secret may not be written down all the same.
-    let rules = rules(context, &judged, command.verdict.as_ref())?;
+    let rules = current_rules(context, &target, command.verdict.as_ref())?;
     check_protected(&rules, &command.key, &command.value)?;
-    let previous_digest = present.as_ref().map(|draft| draft.value.digest());
-    let (author, mut contributors) = match present {
+    let previous_digest = current.as_ref().map(|draft| draft.value.digest());
+    let (author, mut contributors) = match current {
         Some(draft) => (draft.author, draft.contributors),
         None => (caller.principal().clone(), BTreeSet::new()),
     };
@@ -49,7 +51,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
     contributors.extend([caller.principal().clone(), caller.login.clone()]);
     if contributors.len() > Draft::MAX_CONTRIBUTORS {
         let limit = Draft::MAX_CONTRIBUTORS;
-        Err(invalid(
+        Err(invalid_field(
             "draft",
             format!("{limit} people have written to it; delete the draft and create a new one"),
         ))?;
@@ -62,7 +64,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
         contributors,
         updated_at: context.time,
         updated_by: caller.principal().clone(),
-        revision: context.at.index,
+        revision: context.position.index,
     };
     let change = AuditChange {
         previous_version: None,
@@ -72,12 +74,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
     };
     let mut journal = Journal::new(context);
     let groups = granting_groups(&caller.actor, Action::EditDraft, &lineage);
-    let transition = Transition::new(AuditAction::DraftUpdated, caller.principal(), &command.namespace);
-    journal.record(transition.by(&caller, groups).key(&command.key).change(change));
+    let event = AuditEventBuilder::new(AuditAction::DraftUpdated, caller.principal(), &command.namespace);
+    journal.record(event.caller(&caller, groups).key(&command.key).change(change));
     let outcome = Outcome::DraftWritten {
         digest: draft.value.digest(),
         revision: draft.revision,
     };
     journal.put(Change::PutDraft(Box::new(draft)));
-    Ok(journal.accept(outcome))
+    Ok(journal.finish(outcome))
 }

@@ -4,68 +4,70 @@
 use std::collections::BTreeSet;
 
 use crate::access::Action;
-use crate::apply::Accepted;
+use crate::apply::StateUpdate;
 use crate::apply::caller::{check_channel, is_managed_from};
-use crate::apply::context::{Context, Step, Stop, check_length, check_may, check_names_no_namespace, id_of_entry};
+use crate::apply::context::{
+    ApplyError, ApplyResult, Context, authorize, check_key_is_not_namespace, check_length, new_request_id,
+};
 use crate::apply::inheritance::{effect_of, rollback_needs_review};
-use crate::apply::validation::{Judged, check, check_protected};
-use crate::apply::workflow::opening::{Opening, earlier, open};
+use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
+use crate::apply::workflow::opening::{Submission, open_request, rollback_target};
 use crate::apply::workflow::publish::{NewVersion, check_not_final};
 use crate::audit::AuditAction;
 use crate::effect::Edit;
-use crate::namespace::{each, effective_workflow};
+use crate::namespace::{effective_workflow, iter_lineage};
 use crate::proposal::RollBackEntry;
 use crate::publish_request::{Operation, RequestSpec, Terms};
 use crate::state::StateView;
 use crate::webhook::WebhookEvent;
 
-use super::put_entry::{WrittenBy, write};
+use super::put_entry::{WriteKind, publish_unreviewed};
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEntry) -> Step<Accepted, V> {
-    let caller = context.authenticated(&command.actor, &command.namespace)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEntry) -> ApplyResult<StateUpdate, V> {
+    let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
     check_length("comment", command.comment.as_deref(), RequestSpec::MAX_REASON_BYTES)?;
     let lineage = context.existing_lineage(&command.namespace)?;
-    check_may(&caller.actor, Action::Rollback, &lineage, &command.namespace)?;
-    check_names_no_namespace(context, &command.namespace, &command.key)?;
-    let mut at_once = effective_workflow(each(&lineage)).rolls_back_at_once();
+    authorize(&caller.actor, Action::Rollback, &lineage, &command.namespace)?;
+    check_key_is_not_namespace(context, &command.namespace, &command.key)?;
+    let mut is_instant = effective_workflow(iter_lineage(&lineage)).allows_instant_rollback();
     let mut effect = None;
     // A version that is gone is refused below.
     let version = context
         .view
         .version(&command.namespace, &command.key, command.to_version);
-    if let Some(version) = version.map_err(Stop::Fault)?.filter(|_| at_once) {
+    if let Some(version) = version.map_err(ApplyError::Storage)?.filter(|_| is_instant) {
         let (edit, cluster) = (Edit::value(&command.key, version.value.as_ref()), context.cluster()?);
         effect = effect_of(context, &lineage, &edit, command.verdict.as_ref())?;
-        at_once = !effect
+        is_instant = !effect
             .as_ref()
             .is_some_and(|it| rollback_needs_review(it, &version, cluster));
     }
-    check_channel(&lineage, &caller, at_once || is_managed_from(&lineage, &caller))?;
-    if !at_once {
-        return open(
+    check_channel(&lineage, &caller, is_instant || is_managed_from(&lineage, &caller))?;
+    if !is_instant {
+        return open_request(
             context,
-            Opening {
-                id: id_of_entry(context)?,
+            Submission {
+                id: new_request_id(context)?,
                 object: None,
                 namespace: &command.namespace,
                 lineage: &lineage,
-                spec: &spec(command),
+                spec: &rollback_spec(command),
                 caller: &caller,
                 resubmits: None,
                 verdict: command.verdict.as_ref(),
             },
         );
     }
-    let live = context.live(&command.namespace, &command.key)?;
-    let place = (&command.namespace, &command.key);
-    let old = earlier(context, place, live.as_ref(), command.to_version)?;
-    let judged = Judged {
+    let live = context.live_head(&command.namespace, &command.key)?;
+    let key_path = (&command.namespace, &command.key);
+    let old = rollback_target(context, key_path, live.as_ref(), command.to_version)?;
+    let target = ValidationTarget {
         namespace: &command.namespace,
         lineage: &lineage,
         live: live.as_ref().map_or(0, |live| live.number),
         effect: effect.as_ref(),
     };
-    let rules = check(context, &judged, command.verdict.as_ref())?;
+    let rules = check_verdict(context, &target, command.verdict.as_ref())?;
     if let Some(value) = &old.value {
         check_not_final(context, &lineage, &command.key)?;
         check_protected(&rules, &command.key, value)?;
@@ -73,26 +75,26 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     let new = NewVersion {
         namespace: &command.namespace,
         key: &command.key,
-        live: judged.live,
+        live: target.live,
         value: old.value,
         published_by: caller.principal(),
         request_id: None,
         approvers: Vec::new(),
-        is_sensitive: rules.hidden() || old.is_sensitive,
+        is_sensitive: rules.is_hidden() || old.is_sensitive,
     };
     let note = match &command.comment {
         Some(comment) => format!("to version {}: {comment}", command.to_version),
         None => format!("to version {}", command.to_version),
     };
-    let by = WrittenBy {
+    let kind = WriteKind {
         action: AuditAction::ConfigRolledBack,
         event: WebhookEvent::RolledBack,
         comment: Some(note),
     };
-    write(context, (&caller, &judged), new, (live.as_ref(), by))
+    publish_unreviewed(context, (&caller, &target), new, (live.as_ref(), kind))
 }
 
-fn spec(command: &RollBackEntry) -> RequestSpec {
+fn rollback_spec(command: &RollBackEntry) -> RequestSpec {
     RequestSpec {
         namespace_ref: command.namespace.to_string(),
         key: command.key.clone(),

@@ -1,14 +1,14 @@
 //! Deletes a config namespace that holds nothing any more. Versions stay in the history; their numbers are not used again.
 
 use crate::access::Action;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Lineage, Step, Stop, check_may, granting_groups, invalid};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups, invalid_field};
 use crate::apply::governance::rules;
-use crate::apply::journal::{Journal, Transition};
+use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::ids::NamespacePath;
 use crate::loosening::Loosening;
-use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, each, may};
+use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, is_authorized, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Actor;
 use crate::proposal::DeleteNamespace;
@@ -16,12 +16,12 @@ use crate::state::{Change, StateView};
 
 use super::put_namespace::check_revision;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteNamespace) -> Step<Accepted, V> {
-    let caller = context.authenticated(&command.actor, &command.path)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteNamespace) -> ApplyResult<StateUpdate, V> {
+    let caller = context.authenticated_caller(&command.actor, &command.path)?;
     let lineage = context.existing_lineage(&command.path)?;
-    check_may(&caller.actor, Action::DeleteNamespace, &lineage, &command.path)?;
+    authorize(&caller.actor, Action::DeleteNamespace, &lineage, &command.path)?;
     if command.path.is_root() {
-        Err(invalid("path", "/ cannot be deleted"))?;
+        Err(invalid_field("path", "/ cannot be deleted"))?;
     }
     let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     check_revision(&command.path.to_string(), namespace.revision, command.expected_revision)?;
@@ -31,24 +31,24 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
             owner: claim.to_string(),
         })?;
     }
-    check_disposable(context, &caller.actor, &lineage)?;
+    check_deletable(context, &caller.actor, &lineage)?;
     let groups = granting_groups(&caller.actor, Action::DeleteNamespace, &lineage);
     let mut journal = Journal::new(context);
-    let transition = Transition::new(AuditAction::NamespaceDeleted, caller.principal(), &command.path);
-    let change = rules::ended(&namespace.settings);
-    journal.record(transition.by(&caller, groups).change(change));
+    let event = AuditEventBuilder::new(AuditAction::NamespaceDeleted, caller.principal(), &command.path);
+    let change = rules::deletion_audit_change(&namespace.settings);
+    journal.record(event.caller(&caller, groups).change(change));
     journal.put(Change::DeleteNamespace(command.path.clone()));
-    Ok(journal.accept(Outcome::NamespaceDeleted {
+    Ok(journal.finish(Outcome::NamespaceDeleted {
         path: command.path.clone(),
     }))
 }
 
 /// Refuses to delete the first namespace of `lineage` where something is in it, or would get looser.
-pub(crate) fn check_disposable<V: StateView>(
+pub(crate) fn check_deletable<V: StateView>(
     context: &Context<'_, V>,
     actor: &Actor,
     lineage: &Lineage,
-) -> Step<(), V> {
+) -> ApplyResult<(), V> {
     let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     check_empty(context, actor, &namespace.path)?;
     Ok(check_loosens_nothing(context, namespace, lineage)?)
@@ -68,29 +68,33 @@ fn check_loosens_nothing<V: StateView>(
     }
     // Nothing is left for its rollouts to protect.
     last.settings.labels.clear();
-    let inherited = NamespaceSettings::governed(Governance::inherited());
-    let loosened = rules::loosens(context, &last, &inherited, ancestors)?;
+    let inherited = NamespaceSettings::from_governance(Governance::inherited());
+    let loosened = rules::find_loosenings(context, &last, &inherited, ancestors)?;
     if loosened.is_empty() {
         return Ok(());
     }
-    let (loosened, path) = (Loosening::in_a_line(&loosened), &namespace.path);
-    Err(rules::loosening(format!(
+    let (loosened, path) = (Loosening::summary(&loosened), &namespace.path);
+    Err(rules::loosening_needs_approval(format!(
         "{loosened}, if {path} is deleted; request that change first, then delete it"
     )))
 }
 
-fn check_empty<V: StateView>(context: &Context<'_, V>, actor: &Actor, path: &NamespacePath) -> Step<(), V> {
-    let below = context.view.namespaces_below(path).map_err(Stop::Fault)?;
+fn check_empty<V: StateView>(context: &Context<'_, V>, actor: &Actor, path: &NamespacePath) -> ApplyResult<(), V> {
+    let below = context.view.namespaces_below(path).map_err(ApplyError::Storage)?;
     let occupant = if let Some(child) = below.first() {
         Some(
-            if may(each(&context.lineage(&child.path)?), actor, Action::ReadPublished) {
+            if is_authorized(
+                iter_lineage(&context.lineage(&child.path)?),
+                actor,
+                Action::ReadPublished,
+            ) {
                 format!("the namespace {} below it", child.path)
             } else {
                 "a namespace below it that you may not read".to_owned()
             },
         )
     } else {
-        let occupant = context.view.occupant(path).map_err(Stop::Fault)?;
+        let occupant = context.view.occupant(path).map_err(ApplyError::Storage)?;
         occupant.map(|occupant| occupant.to_string())
     };
     match occupant {

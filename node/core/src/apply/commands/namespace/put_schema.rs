@@ -1,10 +1,10 @@
 //! Stores the next revision of a schema. Nothing holds by it until a namespace binds it.
 
 use crate::access::Action;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, Stop, check_may, granting_groups};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context, authorize, granting_groups};
 use crate::apply::governance::rules::{check_references, check_schema_length};
-use crate::apply::journal::{Journal, Transition};
+use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
 use crate::namespace::SchemaReference;
@@ -14,13 +14,16 @@ use crate::state::{Change, StateView, StoredSchema};
 
 use super::put_namespace::check_revision;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema) -> Step<Accepted, V> {
-    let caller = context.authenticated(&command.actor, &command.path)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema) -> ApplyResult<StateUpdate, V> {
+    let caller = context.authenticated_caller(&command.actor, &command.path)?;
     check_schema_length(context, "schema", &command.text)?;
     // A schema belongs to the admins of the namespace at its path, or of the nearest one above.
     let lineage = context.lineage(&command.path)?;
-    check_may(&caller.actor, Action::Govern, &lineage, &command.path)?;
-    let last = context.view.last_schema_revision(&command.path).map_err(Stop::Fault)?;
+    authorize(&caller.actor, Action::Govern, &lineage, &command.path)?;
+    let last = context
+        .view
+        .last_schema_revision(&command.path)
+        .map_err(ApplyError::Storage)?;
     check_revision(&format!("schema {}", command.path), last, command.expected_revision)?;
     let reference = |revision| SchemaReference {
         path: command.path.clone(),
@@ -30,9 +33,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
         path: command.path.clone(),
         revision,
     };
-    let previous = context.view.schema(&reference(last)).map_err(Stop::Fault)?;
+    let previous = context.view.schema(&reference(last)).map_err(ApplyError::Storage)?;
     if previous.as_ref().is_some_and(|previous| previous.text == command.text) {
-        return Ok(Accepted::unchanged(stored(last)));
+        return Ok(StateUpdate::unchanged(stored(last)));
     }
     check_references(context, &caller.actor, &command.text)?;
     let change = AuditChange {
@@ -43,13 +46,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
     };
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let mut journal = Journal::new(context);
-    let transition = Transition::new(AuditAction::SchemaStored, caller.principal(), &command.path);
-    journal.record(transition.by(&caller, groups).change(change));
+    let event = AuditEventBuilder::new(AuditAction::SchemaStored, caller.principal(), &command.path);
+    journal.record(event.caller(&caller, groups).change(change));
     journal.put(Change::PutSchema(Box::new(StoredSchema {
         reference: reference(last + 1),
         text: command.text.clone(),
         stored_by: caller.principal().clone(),
         stored_at: context.time,
     })));
-    Ok(journal.accept(stored(last + 1)))
+    Ok(journal.finish(stored(last + 1)))
 }

@@ -1,10 +1,10 @@
 //! Frees the claim of a `ConfigNamespace` object that is gone. Settings and values stay, but for an empty namespace that
 //! was to go with its object.
 
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, Stop};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::governance::rules;
-use crate::apply::journal::{Journal, Transition};
+use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::ids::NamespacePath;
 use crate::outcome::{Outcome, Rejection};
@@ -12,9 +12,9 @@ use crate::principal::{Actor, Principal};
 use crate::proposal::ReleaseNamespace;
 use crate::state::{Change, StateView};
 
-use super::delete_namespace::check_disposable;
+use super::delete_namespace::check_deletable;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNamespace) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNamespace) -> ApplyResult<StateUpdate, V> {
     context.cluster()?;
     let path = &command.path;
     let outcome = Outcome::NamespaceReleased { path: path.clone() };
@@ -22,7 +22,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
         namespace: path.to_string(),
     })?;
     match &namespace.claim {
-        None => return Ok(Accepted::unchanged(outcome)),
+        None => return Ok(StateUpdate::unchanged(outcome)),
         Some(claim) if *claim != command.claim => Err(Rejection::PathClaimed {
             path: path.clone(),
             owner: claim.to_string(),
@@ -34,29 +34,29 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
         kubernetes_namespace: command.claim.kubernetes_namespace.clone(),
         name: command.claim.name.clone(),
     });
-    if namespace.settings.governance.goes_with_object && is_disposable(context, path)? {
+    if namespace.settings.governance.goes_with_object && is_deletable(context, path)? {
         journal.put(Change::DeleteNamespace(path.clone()));
-        let transition = Transition::new(AuditAction::NamespaceDeleted, &Principal::courier(), path);
-        journal.record(transition.change(rules::ended(&namespace.settings)));
-        return Ok(journal.accept(outcome));
+        let event = AuditEventBuilder::new(AuditAction::NamespaceDeleted, &Principal::operator(), path);
+        journal.record(event.change(rules::deletion_audit_change(&namespace.settings)));
+        return Ok(journal.finish(outcome));
     }
     // `updated_at` stays: it is the time of the settings, and a stamp that follows them must be later.
     journal.put(Change::PutNamespace(Box::new(crate::namespace::ConfigNamespace {
         claim: None,
-        revision: context.at.index,
+        revision: context.position.index,
         ..crate::namespace::ConfigNamespace::clone(&namespace)
     })));
-    let transition = Transition::new(AuditAction::NamespaceReleased, &Principal::courier(), path);
-    let change = rules::change(Some(&namespace.settings), &namespace.settings);
-    journal.record(transition.change(change));
-    Ok(journal.accept(outcome))
+    let event = AuditEventBuilder::new(AuditAction::NamespaceReleased, &Principal::operator(), path);
+    let change = rules::settings_audit_change(Some(&namespace.settings), &namespace.settings);
+    journal.record(event.change(change));
+    Ok(journal.finish(outcome))
 }
 
 /// Whether nothing would be lost with the namespace, and nothing get looser.
-fn is_disposable<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> Step<bool, V> {
-    match check_disposable(context, &Actor::new(Principal::courier()), &context.lineage(path)?) {
+fn is_deletable<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> ApplyResult<bool, V> {
+    match check_deletable(context, &Actor::new(Principal::operator()), &context.lineage(path)?) {
         Ok(()) => Ok(!path.is_root()),
-        Err(Stop::Rejected(_)) => Ok(false),
-        Err(fault @ Stop::Fault(_)) => Err(fault),
+        Err(ApplyError::Rejected(_)) => Ok(false),
+        Err(fault @ ApplyError::Storage(_)) => Err(fault),
     }
 }

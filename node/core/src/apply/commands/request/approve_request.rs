@@ -1,11 +1,11 @@
 //! Counts one person's approval; the last one needed publishes, unless it waits for a publisher or a hold, or its base has moved.
 
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context};
 use crate::apply::inheritance::{effect_of_request, is_frozen};
-use crate::apply::journal::{Journal, Transition};
-use crate::apply::workflow::decide::{Decided, check_base, decide, supersede};
-use crate::apply::workflow::go_live::{GoingLive, Publisher, go_live};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::workflow::decide::{Tally, stale_reason, supersede, tally_approvals};
+use crate::apply::workflow::go_live::{Publication, Publisher, publish_request};
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
 use crate::hold::Hold;
@@ -15,19 +15,19 @@ use crate::publish_request::{Decision, RequestState, StepKind};
 use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> Step<Accepted, V> {
-    let review = Review::of(context, command, Decision::Approve)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
+    let review = Review::load(context, command, Decision::Approve)?;
     review.check_digest()?;
-    if review.repeats_an_approval() {
-        return Ok(Accepted::unchanged(Outcome::Request(Box::new(review.request))));
+    if review.is_duplicate_approval() {
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_approver()?;
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
-    if let Some(note) = check_base(context, &review.request, effect)? {
+    if let Some(note) = stale_reason(context, &review.request, effect)? {
         return Ok(supersede(context, review, &note));
     }
-    let approval = review.step(context, StepKind::Approved);
+    let approval = review.to_step(context, StepKind::Approved);
     let groups = approval.groups.clone();
     let Review {
         mut request,
@@ -37,31 +37,31 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         ..
     } = review;
     request.steps.push(approval);
-    let Decided {
+    let Tally {
         approvals,
         waits_for_publisher,
-    } = decide(context, &mut request, &lineage, effect)?;
+    } = tally_approvals(context, &mut request, &lineage, effect)?;
     request.state = if approvals.are_enough() {
         RequestState::Approved
     } else {
         RequestState::PendingReview
     };
     let mut journal = Journal::new(context);
-    let transition = Transition::new(AuditAction::RequestApproved, reviewer.principal(), &request.namespace);
-    journal.record(transition.by(&reviewer, groups).of_request(&request).comment(comment));
-    journal.tell(context, &lineage, WebhookEvent::Approved)?;
+    let event = AuditEventBuilder::new(AuditAction::RequestApproved, reviewer.principal(), &request.namespace);
+    journal.record(event.caller(&reviewer, groups).for_request(&request).comment(comment));
+    journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
     let is_ready = approvals.are_enough() && !waits_for_publisher;
     // Governance waits only if it changes frozen values: lifting a freeze is governance too.
     let hold = request
         .spec()
-        .and_then(|_| Hold::of(request.terms.publish_at, &lineage, context.time));
+        .and_then(|_| Hold::find(request.terms.publish_at, &lineage, context.time));
     request.is_held = is_ready && (hold.is_some() || is_frozen(context, effect)?);
     if is_ready && !request.is_held {
         let publisher = approvals.approvers.last().unwrap_or(&request.requested_by).clone();
-        go_live(
+        publish_request(
             context,
             &mut journal,
-            GoingLive {
+            Publication {
                 request: &mut request,
                 lineage: &lineage,
                 publisher: Publisher::LastApprover(&publisher),
@@ -72,5 +72,5 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         )?;
     }
     journal.put(Change::PutRequest(Box::new(request.clone())));
-    Ok(journal.accept(Outcome::Request(Box::new(request))))
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

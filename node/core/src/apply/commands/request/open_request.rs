@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use crate::access::Action;
-use crate::apply::Accepted;
+use crate::apply::StateUpdate;
 use crate::apply::caller::{check_channel, is_managed_from};
-use crate::apply::context::{Context, Step, check_may, check_names_no_namespace, id_of_entry, invalid};
-use crate::apply::workflow::opening::{Opening, open};
+use crate::apply::context::{
+    ApplyResult, Context, authorize, check_key_is_not_namespace, invalid_field, new_request_id,
+};
+use crate::apply::workflow::opening::{Submission, open_request};
 use crate::apply::workflow::spec::check_spec;
 use crate::outcome::Rejection;
 use crate::proposal::OpenRequest;
@@ -14,8 +16,8 @@ use crate::publish_request::{KeyChangeRef, Operation, RequestSpec, RequestState}
 use crate::state::StateView;
 use crate::value::ConfigValue;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenRequest) -> Step<Accepted, V> {
-    let caller = context.authenticated(&command.actor, &command.namespace)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenRequest) -> ApplyResult<StateUpdate, V> {
+    let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
     let is_empty = |change: &KeyChangeRef<'_>| {
         change.operation == Operation::Put && change.value.is_none() && change.draft.is_none()
     };
@@ -32,19 +34,19 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
         ..command.spec.clone()
     };
     let lineage = context.existing_lineage(&command.namespace)?;
-    check_may(&caller.actor, Action::Submit, &lineage, &command.namespace)?;
+    authorize(&caller.actor, Action::Submit, &lineage, &command.namespace)?;
     // A dry run is how a change for the other channel is checked.
     if !context.is_dry_run {
         check_channel(&lineage, &caller, is_managed_from(&lineage, &caller))?;
     }
     for key in spec.keys() {
-        check_names_no_namespace(context, &command.namespace, key)?;
+        check_key_is_not_namespace(context, &command.namespace, key)?;
     }
     check_resubmitted(context, command)?;
-    open(
+    open_request(
         context,
-        Opening {
-            id: id_of_entry(context)?,
+        Submission {
+            id: new_request_id(context)?,
             object: None,
             namespace: &command.namespace,
             lineage: &lineage,
@@ -57,7 +59,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
 }
 
 /// What is tried again shares a key with the new request, and is over without having been published.
-fn check_resubmitted<V: StateView>(context: &Context<'_, V>, command: &OpenRequest) -> Step<(), V> {
+fn check_resubmitted<V: StateView>(context: &Context<'_, V>, command: &OpenRequest) -> ApplyResult<(), V> {
     let Some(id) = &command.resubmits else {
         return Ok(());
     };
@@ -72,7 +74,7 @@ fn check_resubmitted<V: StateView>(context: &Context<'_, V>, command: &OpenReque
         .chain(earlier.key())
         .collect();
     if !command.spec.keys().any(|key| keys.contains(key)) {
-        Err(invalid(
+        Err(invalid_field(
             "resubmits",
             format!("publish request {id} is about another key"),
         ))?;
@@ -80,7 +82,7 @@ fn check_resubmitted<V: StateView>(context: &Context<'_, V>, command: &OpenReque
     match earlier.state {
         RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => Ok(()),
         state @ (RequestState::PendingReview | RequestState::Approved | RequestState::Published) => {
-            Err(invalid("resubmits", format!("publish request {id} is {state}")))?
+            Err(invalid_field("resubmits", format!("publish request {id} is {state}")))?
         }
     }
 }

@@ -1,25 +1,25 @@
 //! Publishes what enough people have approved, where the namespace waits for a publisher. Everything is looked at again.
 
 use crate::access::Action;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, check_may};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context, authorize};
 use crate::apply::inheritance::{check_not_frozen, effect_of_request};
 use crate::apply::journal::Journal;
-use crate::apply::workflow::decide::{check_base, enough_approvers, supersede};
-use crate::apply::workflow::go_live::{GoingLive, Publisher, go_live};
+use crate::apply::workflow::decide::{require_approvals, stale_reason, supersede};
+use crate::apply::workflow::go_live::{Publication, Publisher, publish_request};
 use crate::apply::workflow::review::Review;
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
 use crate::publish_request::{Decision, StepKind};
 use crate::state::{Change, StateView};
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> Step<Accepted, V> {
-    let review = Review::of(context, command, Decision::Publish)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
+    let review = Review::load(context, command, Decision::Publish)?;
     if review.is_recorded(StepKind::Published) {
-        return Ok(Accepted::unchanged(Outcome::Request(Box::new(review.request))));
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_publisher()?;
-    check_may(
+    authorize(
         &review.reviewer.actor,
         Action::Publish,
         &review.lineage,
@@ -29,7 +29,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
     check_not_frozen(context, effect, &review.reviewer)?;
-    if let Some(note) = check_base(context, &review.request, effect)? {
+    if let Some(note) = stale_reason(context, &review.request, effect)? {
         return Ok(supersede(context, review, &note));
     }
     let Review {
@@ -39,20 +39,20 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         lineage,
         ..
     } = review;
-    let approvers = enough_approvers(context, &mut request, &lineage, effect)?;
+    let approvers = require_approvals(context, &mut request, &lineage, effect)?;
     let mut journal = Journal::new(context);
-    go_live(
+    publish_request(
         context,
         &mut journal,
-        GoingLive {
+        Publication {
             request: &mut request,
             lineage: &lineage,
-            publisher: Publisher::ByHand(&reviewer, comment),
+            publisher: Publisher::Manual(&reviewer, comment),
             approvers,
             verdict: command.verdict.as_ref(),
             effect,
         },
     )?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
-    Ok(journal.accept(Outcome::Request(Box::new(request))))
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

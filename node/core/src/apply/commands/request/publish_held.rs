@@ -2,16 +2,16 @@
 //!
 //! A request that fails them ends. Left open, it would be published at a time that nobody chose, once it fits again.
 
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Lineage, Step, Stop};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::inheritance::{effect_of_request, is_frozen};
-use crate::apply::journal::{Journal, Transition};
-use crate::apply::steps::step;
-use crate::apply::workflow::decide::{check_base, enough_approvers};
-use crate::apply::workflow::go_live::{GoingLive, Publisher, go_live};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::steps::new_step;
+use crate::apply::workflow::decide::{require_approvals, stale_reason};
+use crate::apply::workflow::go_live::{Publication, Publisher, publish_request};
 use crate::audit::AuditAction;
 use crate::hold::Hold;
-use crate::namespace::{each, effective_workflow};
+use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::PublishHeld;
@@ -20,18 +20,22 @@ use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> ApplyResult<StateUpdate, V> {
     let request = context.request(&command.request_id)?;
     let lineage = context.existing_lineage(&request.namespace)?;
     let is_held = request.state == RequestState::Approved && request.is_held;
     let is_for_values = request.spec().is_some();
-    if !is_held || (is_for_values && Hold::of(request.terms.publish_at, &lineage, context.time).is_some()) {
-        return Ok(Accepted::unchanged(Outcome::Request(Box::new(request))));
+    if !is_held || (is_for_values && Hold::find(request.terms.publish_at, &lineage, context.time).is_some()) {
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
     match publish_if_due(context, request.clone(), &lineage, command) {
         // After an outdated verdict the leader validates again.
-        published @ (Ok(_) | Err(Stop::Fault(_) | Stop::Rejected(Rejection::VerdictOutdated))) => published,
-        Err(Stop::Rejected(rejection)) => end(context, request, &lineage, &cause(&rejection)),
+        published @ (Ok(_) | Err(ApplyError::Storage(_) | ApplyError::Rejected(Rejection::VerdictOutdated))) => {
+            published
+        }
+        Err(ApplyError::Rejected(rejection)) => {
+            supersede_held(context, request, &lineage, &describe_rejection(&rejection))
+        }
     }
 }
 
@@ -40,7 +44,7 @@ fn publish_if_due<V: StateView>(
     mut request: PublishRequest,
     lineage: &Lineage,
     command: &PublishHeld,
-) -> Step<Accepted, V> {
+) -> ApplyResult<StateUpdate, V> {
     let verdict = command.verdict.as_ref();
     let effect = effect_of_request(context, &request, lineage, verdict)?;
     let effect = effect.as_ref();
@@ -51,20 +55,20 @@ fn publish_if_due<V: StateView>(
         request.raise_requirements(frozen, context.cluster()?);
         let mut journal = Journal::new(context);
         journal.put_all((request != before).then(|| Change::PutRequest(Box::new(request.clone()))));
-        return Ok(journal.accept(Outcome::Request(Box::new(request))));
+        return Ok(journal.finish(Outcome::Request(Box::new(request))));
     }
-    let is_manual = request.spec().is_some() && effective_workflow(each(lineage)).waits_for_publisher();
-    let refusal = is_manual.then_some("workflow.publish has become manual");
-    if let Some(cause) = refusal.or(command.refusal.as_deref()) {
-        return end(context, request, lineage, cause);
+    let is_manual = request.spec().is_some() && effective_workflow(iter_lineage(lineage)).waits_for_publisher();
+    let mode_change = is_manual.then_some("workflow.publish has become manual");
+    if let Some(cause) = mode_change.or(command.refusal.as_deref()) {
+        return supersede_held(context, request, lineage, cause);
     }
-    if let Some(note) = check_base(context, &request, effect)? {
-        return end(context, request, lineage, &note);
+    if let Some(note) = stale_reason(context, &request, effect)? {
+        return supersede_held(context, request, lineage, &note);
     }
-    let approvers = enough_approvers(context, &mut request, lineage, effect)?;
+    let approvers = require_approvals(context, &mut request, lineage, effect)?;
     let publisher = approvers.last().unwrap_or(&request.requested_by).clone();
     let mut journal = Journal::new(context);
-    let going = GoingLive {
+    let publication = Publication {
         request: &mut request,
         lineage,
         publisher: Publisher::LastApprover(&publisher),
@@ -72,15 +76,15 @@ fn publish_if_due<V: StateView>(
         verdict,
         effect,
     };
-    go_live(context, &mut journal, going)?;
+    publish_request(context, &mut journal, publication)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
-    Ok(journal.accept(Outcome::Request(Box::new(request))))
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
 /// Names keys and rules but no value, since webhooks get it too. It is stored, so it does not use the rejection's own
 /// message, which a later release may reword.
 #[expect(clippy::wildcard_enum_match_arm, reason = "publishing is refused in few ways")]
-fn cause(rejection: &Rejection) -> String {
+fn describe_rejection(rejection: &Rejection) -> String {
     let list = |found: Vec<String>| found.join(", ");
     match rejection {
         Rejection::ValidationFailed { violations } => {
@@ -105,24 +109,24 @@ fn cause(rejection: &Rejection) -> String {
     }
 }
 
-fn end<V: StateView>(
+fn supersede_held<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
     lineage: &Lineage,
     cause: &str,
-) -> Step<Accepted, V> {
+) -> ApplyResult<StateUpdate, V> {
     let mut note = format!("not published when due: {cause}");
     note.truncate(note.floor_char_boundary(ReviewStatement::MAX_COMMENT_BYTES));
-    let system = Principal::courier();
+    let operator = Principal::operator();
     request.state = RequestState::Superseded;
     request
         .steps
-        .push(step(context, StepKind::Superseded, &system, Some(&note)));
+        .push(new_step(context, StepKind::Superseded, &operator, Some(&note)));
     let mut journal = Journal::new(context);
-    let transition = Transition::new(AuditAction::RequestSuperseded, &system, &request.namespace);
-    journal.record(transition.of_request(&request).comment(Some(&note)));
+    let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, &operator, &request.namespace);
+    journal.record(event.for_request(&request).comment(Some(&note)));
     // Nobody is waiting for an answer, so this is how people learn of it.
-    journal.tell(context, lineage, WebhookEvent::Rejected)?;
+    journal.enqueue_webhooks(context, lineage, WebhookEvent::Rejected)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
-    Ok(journal.accept(Outcome::Request(Box::new(request))))
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

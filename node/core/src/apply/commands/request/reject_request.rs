@@ -1,8 +1,8 @@
 //! One person's rejection ends a request; also that of someone who approved it before.
 
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step};
-use crate::apply::journal::{Journal, Transition};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context};
+use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
 use crate::outcome::Outcome;
@@ -11,13 +11,13 @@ use crate::publish_request::{Decision, RequestState, StepKind};
 use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> Step<Accepted, V> {
-    let review = Review::of(context, command, Decision::Reject)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
+    let review = Review::load(context, command, Decision::Reject)?;
     if review.is_recorded(StepKind::Rejected) {
-        return Ok(Accepted::unchanged(Outcome::Request(Box::new(review.request))));
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_rejecter()?;
-    let rejection = review.step(context, StepKind::Rejected);
+    let rejection = review.to_step(context, StepKind::Rejected);
     let groups = rejection.groups.clone();
     let Review {
         mut request,
@@ -29,9 +29,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     request.state = RequestState::Rejected;
     request.steps.push(rejection);
     let mut journal = Journal::new(context);
-    let transition = Transition::new(AuditAction::RequestRejected, reviewer.principal(), &request.namespace);
-    journal.record(transition.by(&reviewer, groups).of_request(&request).comment(comment));
-    journal.tell(context, &lineage, WebhookEvent::Rejected)?;
+    let event = AuditEventBuilder::new(AuditAction::RequestRejected, reviewer.principal(), &request.namespace);
+    journal.record(event.caller(&reviewer, groups).for_request(&request).comment(comment));
+    journal.enqueue_webhooks(context, &lineage, WebhookEvent::Rejected)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
-    Ok(journal.accept(Outcome::Request(Box::new(request))))
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

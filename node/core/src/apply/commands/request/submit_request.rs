@@ -1,12 +1,13 @@
 //! Opens a publish request from a `PublishRequest` object: the stamped person must be editor.
 
 use crate::access::Action;
-use crate::apply::Accepted;
+use crate::apply::StateUpdate;
 use crate::apply::caller::check_channel;
 use crate::apply::context::{
-    Context, Step, Stop, bound, check_kubernetes_name, check_may, check_names_no_namespace, check_user, invalid_stamp,
+    ApplyError, ApplyResult, Context, authorize, check_key_is_not_namespace, check_kubernetes_name, check_stamp_field,
+    check_stamped_user, invalid_stamp,
 };
-use crate::apply::workflow::opening::{Opening, open};
+use crate::apply::workflow::opening::{Submission, open_request};
 use crate::apply::workflow::spec::check_spec;
 use crate::ids::NamespacePath;
 use crate::outcome::{Outcome, Rejection};
@@ -14,25 +15,25 @@ use crate::proposal::SubmitRequest;
 use crate::publish_request::{PublishRequest, RequestObject, RequestSpec, spec_digest};
 use crate::state::{Change, StateView};
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequest) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequest) -> ApplyResult<StateUpdate, V> {
     context.cluster()?;
-    if let Some(known) = context.view.request(&command.request_id).map_err(Stop::Fault)? {
-        return Ok(repeat(command, known)?);
+    if let Some(existing) = context.view.request(&command.request_id).map_err(ApplyError::Storage)? {
+        return Ok(handle_duplicate(command, existing)?);
     }
     check_stamp(context, command)?;
     check_spec(&command.spec, RequestSpec::MAX_VALUE_BYTES)?;
     let path = claimed_path(context, command)?;
     let lineage = context.lineage(&path)?;
     let statement = &command.requester.statement;
-    let caller = context.stamped(&statement.user, &command.requester.key_id)?;
-    check_may(&caller.actor, Action::Submit, &lineage, &path)?;
+    let caller = context.stamped_caller(&statement.user, &command.requester.key_id)?;
+    authorize(&caller.actor, Action::Submit, &lineage, &path)?;
     check_channel(&lineage, &caller, true)?;
     for key in command.spec.keys() {
-        check_names_no_namespace(context, &path, key)?;
+        check_key_is_not_namespace(context, &path, key)?;
     }
-    let mut accepted = open(
+    let mut update = open_request(
         context,
-        Opening {
+        Submission {
             id: command.request_id.clone(),
             object: Some(RequestObject {
                 kubernetes_namespace: statement.kubernetes_namespace.clone(),
@@ -47,55 +48,55 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
             verdict: command.verdict.as_ref(),
         },
     )?;
-    accepted.changes.push(Change::PutNonce {
+    update.changes.push(Change::PutNonce {
         nonce: statement.nonce.clone(),
         request_id: command.request_id.clone(),
     });
-    Ok(accepted)
+    Ok(update)
 }
 
 /// The same submission again changes nothing; the same id with other content is refused.
-fn repeat(command: &SubmitRequest, known: PublishRequest) -> Result<Accepted, Rejection> {
+fn handle_duplicate(command: &SubmitRequest, existing: PublishRequest) -> Result<StateUpdate, Rejection> {
     let statement = &command.requester.statement;
-    let same_object = known.object.as_ref().is_some_and(|object| {
+    let same_object = existing.object.as_ref().is_some_and(|object| {
         object.requested_by_username == statement.user.username
             && object.kubernetes_namespace == statement.kubernetes_namespace
             && object.name == statement.name
     });
-    if same_object && known.spec_digest == spec_digest(&command.spec) {
-        return Ok(Accepted::unchanged(Outcome::Request(Box::new(known))));
+    if same_object && existing.spec_digest == spec_digest(&command.spec) {
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(existing))));
     }
     Err(Rejection::RequestIdReused {
         request_id: command.request_id.clone(),
     })
 }
 
-fn check_stamp<V: StateView>(context: &Context<'_, V>, command: &SubmitRequest) -> Step<(), V> {
-    context.verify(&command.requester, |statement| &statement.cluster_id)?;
+fn check_stamp<V: StateView>(context: &Context<'_, V>, command: &SubmitRequest) -> ApplyResult<(), V> {
+    context.verify_stamp(&command.requester, |statement| &statement.cluster_id)?;
     let statement = &command.requester.statement;
-    check_user(&statement.user, context.cluster()?.version)?;
+    check_stamped_user(&statement.user, context.cluster()?.version)?;
     check_kubernetes_name("metadata.namespace", &statement.kubernetes_namespace)?;
     check_kubernetes_name("metadata.name", &statement.name)?;
     let digest = spec_digest(&command.spec);
-    bound("a spec with digest", &statement.spec_digest, &digest)?;
-    let random = statement.nonce.len() == 32 && statement.nonce.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if !random {
+    check_stamp_field("a spec with digest", &statement.spec_digest, &digest)?;
+    let is_valid_nonce = statement.nonce.len() == 32 && statement.nonce.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if !is_valid_nonce {
         Err(invalid_stamp("its nonce is not 32 hex digits".to_owned()))?;
     }
-    match context.view.nonce(&statement.nonce).map_err(Stop::Fault)? {
+    match context.view.nonce(&statement.nonce).map_err(ApplyError::Storage)? {
         Some(_) => Err(Rejection::StampReplayed)?,
         None => Ok(()),
     }
 }
 
 /// The path that the referenced `ConfigNamespace` object, in the request's own Kubernetes namespace, has declared.
-fn claimed_path<V: StateView>(context: &Context<'_, V>, command: &SubmitRequest) -> Step<NamespacePath, V> {
+fn claimed_path<V: StateView>(context: &Context<'_, V>, command: &SubmitRequest) -> ApplyResult<NamespacePath, V> {
     let kubernetes_namespace = &command.requester.statement.kubernetes_namespace;
     let name = &command.spec.namespace_ref;
     let path = context
         .view
         .claimed_path(kubernetes_namespace, name)
-        .map_err(Stop::Fault)?;
+        .map_err(ApplyError::Storage)?;
     Ok(path.ok_or_else(|| Rejection::NamespaceNotFound {
         namespace: format!("{kubernetes_namespace}/{name}"),
     })?)

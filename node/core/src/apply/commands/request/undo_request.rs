@@ -1,15 +1,15 @@
 //! Undoes a published request for its requester or a publisher, who needs nobody else within its undo window.
 
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context};
 use crate::apply::workflow::review::Review;
 use crate::apply::workflow::undo::{Undo, undo};
 use crate::proposal::ReviewRequest;
 use crate::publish_request::Decision;
 use crate::state::StateView;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> Step<Accepted, V> {
-    let review = Review::of(context, command, Decision::Undo)?;
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
+    let review = Review::load(context, command, Decision::Undo)?;
     let groups = review.check_undoer()?;
     undo(
         context,

@@ -1,16 +1,16 @@
 //! Undoes a request whose rollout or watch failed, if its reviewers allowed that. It is the operator's only way to change a value.
 
 use crate::access::Role;
-use crate::apply::Accepted;
-use crate::apply::context::{Context, Step, check_length, same_digest};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context, check_digest_matches, check_length};
 use crate::apply::governance::rules::safeguards;
-use crate::apply::workflow::undo::{Undo, unavailable, undo};
+use crate::apply::workflow::undo::{Undo, undo, undo_unavailable};
 use crate::principal::Principal;
 use crate::proposal::{FailedRollout, UndoRollout};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollout) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollout) -> ApplyResult<StateUpdate, V> {
     let FailedRollout {
         namespace,
         digest,
@@ -18,24 +18,26 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
     } = &command.rollout;
     check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
     let request = context.request(&command.request_id)?;
-    same_digest(request.digest, *digest)?;
+    check_digest_matches(request.digest, *digest)?;
     if !request.terms.auto_undo {
-        Err(unavailable("it was approved without autoUndo"))?;
+        Err(undo_unavailable("it was approved without autoUndo"))?;
     }
     if request.namespace != *namespace {
         let own = &request.namespace;
-        Err(unavailable(format!(
+        Err(undo_unavailable(format!(
             "it changed {own}, and the rollout that failed belongs to {namespace}"
         )))?;
     }
     let lineage = context.existing_lineage(namespace)?;
     let is_watched = lineage.first().is_some_and(|own| {
         let viewers = own.settings.governance.roles.get(&Role::Viewer);
-        viewers.is_some_and(|viewers| viewers.contains(&Principal::courier()))
+        viewers.is_some_and(|viewers| viewers.contains(&Principal::operator()))
             || safeguards(context, &own.settings).watch.is_some()
     });
     if !is_watched {
-        Err(unavailable(format!("{namespace} has no projection, and so no rollout")))?;
+        Err(undo_unavailable(format!(
+            "{namespace} has no projection, and so no rollout"
+        )))?;
     }
     undo(
         context,

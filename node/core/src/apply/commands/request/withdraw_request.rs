@@ -1,8 +1,8 @@
 //! Ends an open request without a decision: its requester says so, or its object is gone.
 
-use crate::apply::Accepted;
+use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
-use crate::apply::context::{Context, Step, check_length, invalid, invalid_stamp, same_digest};
+use crate::apply::context::{ApplyResult, Context, check_digest_matches, check_length, invalid_field, invalid_stamp};
 use crate::apply::journal::Journal;
 use crate::apply::steps::withdraw;
 use crate::apply::workflow::review::verify_review;
@@ -15,34 +15,34 @@ use crate::state::StateView;
 /// Comment of the event when nobody withdrew the request by hand.
 const OBJECT_DELETED: &str = "object-deleted";
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRequest) -> Step<Accepted, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRequest) -> ApplyResult<StateUpdate, V> {
     let mut request = context.request(&command.request_id)?;
     let (caller, comment) = match &command.cause {
         // The courier says so, and ends nothing that came by no object.
-        WithdrawCause::ObjectDeleted if request.object.is_none() => Err(invalid(
+        WithdrawCause::ObjectDeleted if request.object.is_none() => Err(invalid_field(
             "cause",
             "this request was not submitted through a Kubernetes object",
         ))?,
         WithdrawCause::ObjectDeleted => (None, Some(OBJECT_DELETED)),
         WithdrawCause::ByRequester(signed) => {
             verify_review(context, signed, &request, Decision::Withdraw)?;
-            let caller = context.stamped(&signed.statement.user, &signed.key_id)?;
-            if !is_theirs(context, &caller, &request)? {
-                Err(invalid_stamp(not_theirs(&caller, &request)))?;
+            let caller = context.stamped_caller(&signed.statement.user, &signed.key_id)?;
+            if !is_requester(context, &caller, &request)? {
+                Err(invalid_stamp(not_requester_message(&caller, &request)))?;
             }
-            same_digest(request.digest, signed.statement.digest)?;
+            check_digest_matches(request.digest, signed.statement.digest)?;
             (Some(caller), signed.statement.comment.as_deref())
         }
         WithdrawCause::ByActor(AuthenticatedReview { actor, digest, comment }) => {
             check_length("comment", comment.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
-            let caller = context.authenticated(actor, &request.namespace)?;
-            if !is_theirs(context, &caller, &request)? {
+            let caller = context.authenticated_caller(actor, &request.namespace)?;
+            if !is_requester(context, &caller, &request)? {
                 Err(Rejection::NotRequester {
                     principal: caller.principal().clone(),
                     requester: request.requested_by.clone(),
                 })?;
             }
-            same_digest(request.digest, *digest)?;
+            check_digest_matches(request.digest, *digest)?;
             (Some(caller), comment.as_deref())
         }
     };
@@ -57,11 +57,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
     }
     let mut journal = Journal::new(context);
     withdraw(context, &mut journal, (caller.as_ref(), comment), &mut request);
-    Ok(journal.accept(Outcome::Request(Box::new(request))))
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
 /// Whether the person behind `caller` has asked: an alias may have become known since.
-fn is_theirs<V: StateView>(
+fn is_requester<V: StateView>(
     context: &Context<'_, V>,
     caller: &Caller,
     request: &PublishRequest,
@@ -70,11 +70,11 @@ fn is_theirs<V: StateView>(
     Ok(identity.canonical(&request.requested_by) == *caller.principal())
 }
 
-fn unchanged(request: PublishRequest) -> Accepted {
-    Accepted::unchanged(Outcome::Request(Box::new(request)))
+fn unchanged(request: PublishRequest) -> StateUpdate {
+    StateUpdate::unchanged(Outcome::Request(Box::new(request)))
 }
 
-fn not_theirs(caller: &Caller, request: &PublishRequest) -> String {
+fn not_requester_message(caller: &Caller, request: &PublishRequest) -> String {
     format!(
         "only {} may withdraw this request, not {}",
         request.requested_by,

@@ -11,11 +11,12 @@ use confman_core::schema::KeyRules;
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
 use confman_testing::builders::{
-    UNREVIEWED, caller, governance, reviewing_over_http, spec, subject, value, verdict, workflow, writing,
+    UNREVIEWED, caller, governance, http_review_command, put_entry_command, result_label, spec, subject, value,
+    workflow,
 };
-use confman_testing::world::{Entry, World};
+use confman_testing::world::{LoggedProposal, World};
 
-use crate::scenario::{played, run};
+use crate::scenario::{run, run_to_world};
 use crate::scenarios;
 
 /// The text of the scenario in the file `name`.
@@ -25,15 +26,15 @@ fn scenario(name: &str) -> String {
 }
 
 /// Plays the scenarios of these files.
-fn kept_by(names: &[&str]) {
+fn run_scenarios(names: &[&str]) {
     for name in names {
         assert_eq!(run(name, &scenario(name)), Ok(()));
     }
 }
 
 #[test]
-fn whoever_had_a_hand_in_a_change_completes_no_quorum_by_any_login_or_role() {
-    kept_by(&[
+fn contributor_cannot_approve_under_any_login_or_role() {
+    run_scenarios(&[
         "four-eyes.txt",
         "aliases.txt",
         "on-behalf-of.txt",
@@ -43,40 +44,40 @@ fn whoever_had_a_hand_in_a_change_completes_no_quorum_by_any_login_or_role() {
 }
 
 #[test]
-fn an_approval_of_another_digest_is_refused() {
-    kept_by(&["binding.txt", "manual-publish.txt"]);
+fn approval_of_other_digest_is_rejected() {
+    run_scenarios(&["binding.txt", "manual-publish.txt"]);
 }
 
 #[test]
-fn a_comment_changes_no_digest_and_voids_no_approval() {
+fn request_reason_does_not_affect_digest() {
     let mut world = World::with_payments(workflow(2));
     for (id, reason) in [("r1", None), ("r2", Some("in other words"))] {
-        let asked = RequestSpec {
+        let requested = RequestSpec {
             reason: reason.map(str::to_owned),
             ..spec("payments", "rate", "1")
         };
-        world.submit_spec("ada", id, asked).expect("a submission");
+        world.submit_spec("ada", id, requested).expect("a submission");
     }
     let digest = |world: &World, id| world.request(id).expect("a request").digest;
     assert_eq!(digest(&world, "r1"), digest(&world, "r2"));
     world.approve("bob", "r1").expect("an approval");
     world.approve("carol", "r1").expect("the last approval");
-    assert_eq!(world.live("/payments", "rate").expect("it is live").number, 1);
+    assert_eq!(world.live_version("/payments", "rate").expect("it is live").number, 1);
 }
 
 #[test]
-fn a_request_whose_base_moved_is_superseded_and_never_published() {
-    kept_by(&["superseded.txt", "expected-version.txt", "governance-base.txt"]);
+fn request_with_changed_base_is_superseded() {
+    run_scenarios(&["superseded.txt", "expected-version.txt", "governance-base.txt"]);
 }
 
 #[test]
-fn what_breaks_a_schema_is_neither_submitted_nor_published_on_any_path() {
-    kept_by(&["verdicts.txt", "schema-on-every-path.txt"]);
+fn schema_violation_is_rejected_on_every_path() {
+    run_scenarios(&["verdicts.txt", "schema-on-every-path.txt"]);
 }
 
 /// The judgement that the last approval of `world` carried.
 fn last_verdict(world: &World) -> Option<Verdict> {
-    let carried = |entry: &Entry| {
+    let carried = |entry: &LoggedProposal| {
         if let Command::ApproveRequest(review) = &entry.proposal.command {
             review.verdict.clone()
         } else {
@@ -87,31 +88,31 @@ fn last_verdict(world: &World) -> Option<Verdict> {
 }
 
 #[test]
-fn a_schema_edited_while_a_request_is_open_forces_a_new_judgement_and_voids_no_approval() {
+fn schema_edit_outdates_verdict_but_keeps_approvals() {
     let text = scenario("schema-edited.txt");
     let (before, edited) = text.split_once("# A new revision").expect("the schema is edited");
-    let judged_before = last_verdict(&played("before", before).expect("it comes out as written"));
-    let mut world = played("edited", &format!("{before}# {edited}")).expect("it comes out as written");
-    let judged_now = last_verdict(&world);
+    let old_verdict = last_verdict(&run_to_world("before", before).expect("it comes out as written"));
+    let mut world = run_to_world("edited", &format!("{before}# {edited}")).expect("it comes out as written");
+    let current_verdict = last_verdict(&world);
     let mut approve = |verdict: Option<Verdict>| {
         let statement = world.review_statement("carol", "pr-4", Decision::Approve);
-        let mut command = reviewing_over_http("pr-4", caller("carol"), &statement);
+        let mut command = http_review_command("pr-4", caller("carol"), &statement);
         if let Command::ApproveRequest(review) = &mut command {
             review.verdict = verdict;
         }
         world.apply(command)
     };
     assert_eq!(
-        approve(judged_before),
+        approve(old_verdict),
         Err(Rejection::VerdictOutdated),
         "the last judgement was by the old schema"
     );
-    let judged_anew = judged_now.map(|verdict| Verdict {
+    let passing_verdict = current_verdict.map(|verdict| Verdict {
         violations: Vec::new(),
         ..verdict
     });
-    approve(judged_anew).expect("the last approval");
-    let live = world.live("/payments", "rate").expect("it is live");
+    approve(passing_verdict).expect("the last approval");
+    let live = world.live_version("/payments", "rate").expect("it is live");
     assert_eq!(
         live.approvers,
         ["bob", "carol"].map(Principal::user),
@@ -120,8 +121,8 @@ fn a_schema_edited_while_a_request_is_open_forces_a_new_judgement_and_voids_no_a
 }
 
 #[test]
-fn fewer_approvers_a_wider_role_or_no_schema_wait_for_approval_under_the_old_rules() {
-    kept_by(&[
+fn loosening_needs_approval_under_old_rules() {
+    run_scenarios(&[
         "governance-requests.txt",
         "governance-by-object.txt",
         "verdicts.txt",
@@ -130,8 +131,8 @@ fn fewer_approvers_a_wider_role_or_no_schema_wait_for_approval_under_the_old_rul
 }
 
 #[test]
-fn releasing_a_namespace_keeps_what_is_published() {
-    kept_by(&["release.txt", "claims.txt"]);
+fn releasing_namespace_keeps_published_values() {
+    run_scenarios(&["release.txt", "claims.txt"]);
 }
 
 /// A value that goes through everything, with a target that hears of it.
@@ -151,29 +152,29 @@ const CANARY: &str = "
 ";
 
 #[test]
-fn no_event_and_no_delivery_holds_a_value() {
-    let world = played("canary", CANARY).expect("it comes out as written");
+fn audit_events_and_deliveries_contain_no_values() {
+    let world = run_to_world("canary", CANARY).expect("it comes out as written");
     let deliveries: Vec<_> = world.state.deliveries().collect();
     assert_eq!(deliveries.len(), 3, "of the request, the approval and the publication");
-    let told = format!("{deliveries:?} {:?}", world.state.audit());
-    assert!(!told.contains("canary"), "{told}");
+    let dump = format!("{deliveries:?} {:?}", world.state.audit());
+    assert!(!dump.contains("canary"), "{dump}");
 }
 
 #[test]
-fn going_back_to_any_version_even_of_a_deleted_key_gives_its_exact_bytes() {
+fn rollback_restores_exact_bytes_even_after_deletion() {
     let texts = ["1", "{\"b\": [1, 2.50], \"a\": null}", "plain \u{1f980} text", "", "1"];
     let mut world = World::with_payments(workflow(1));
     let change = |world: &mut World, operation, value, to_version| {
         let id = format!("r{}", world.log.len());
-        let asked = RequestSpec {
+        let requested = RequestSpec {
             operation,
             value,
             to_version,
             ..spec("payments", "rate", "0")
         };
-        world.submit_spec("ada", &id, asked).expect("a submission");
+        world.submit_spec("ada", &id, requested).expect("a submission");
         world.approve("bob", &id).expect("an approval");
-        world.live("/payments", "rate")
+        world.live_version("/payments", "rate")
     };
     let values = texts.map(value);
     for value in &values {
@@ -190,12 +191,15 @@ fn going_back_to_any_version_even_of_a_deleted_key_gives_its_exact_bytes() {
 }
 
 #[test]
-fn what_was_sensitive_when_it_was_published_stays_hidden_when_it_comes_back() {
+fn sensitive_version_stays_sensitive_after_rollback() {
     let mut world = World::with_payments(UNREVIEWED);
-    let Command::PutEntry(mut secret) = writing("bob", "/payments", "rate", "1") else {
+    let Command::PutEntry(mut secret) = put_entry_command("bob", "/payments", "rate", "1") else {
         unreachable!("it is a direct write")
     };
-    secret.value = secret.value.keyed("first", Digest::of(b"keyed")).expect("a digest");
+    secret.value = secret
+        .value
+        .with_keyed_digest("first", Digest::of(b"keyed"))
+        .expect("a digest");
     secret.verdict = Some(Verdict {
         rules: KeyRules {
             sensitive: true,
@@ -214,26 +218,26 @@ fn what_was_sensitive_when_it_was_published_stays_hidden_when_it_comes_back() {
     };
     world.submit_spec("ada", "r1", back).expect("a submission");
     world.approve("bob", "r1").expect("an approval");
-    let live = world.live("/payments", "rate").expect("it is live");
+    let live = world.live_version("/payments", "rate").expect("it is live");
     assert!(live.number == 3 && live.is_sensitive);
 }
 
 #[test]
-fn approved_settings_are_updated_by_who_asked_for_them() {
+fn approved_settings_are_attributed_to_requester() {
     let payments = |approvers| Governance {
         workflow: Some(workflow(approvers)),
         ..governance(&[(Role::Admin, &["ann"])])
     };
     let mut world = World::new();
     let declared = world.declare("root", "/payments", "payments", payments(2));
-    assert_eq!(verdict(&declared), "ok");
+    assert_eq!(result_label(&declared), "ok");
     let declared = world.declare("ann", "/payments", "payments", payments(1));
     let Ok(Outcome::GovernancePending { request_id, .. }) = declared else {
         unreachable!("{declared:?}");
     };
     let statement = world.review_statement("root", request_id.as_str(), Decision::Approve);
-    let approval = reviewing_over_http(request_id.as_str(), caller("root"), &statement);
-    assert_eq!(verdict(&world.apply(approval)), "ok");
+    let approval = http_review_command(request_id.as_str(), caller("root"), &statement);
+    assert_eq!(result_label(&world.apply(approval)), "ok");
     let namespace = world.namespace("/payments").expect("it was declared");
     assert_eq!(namespace.updated_by, subject("ann"));
 }

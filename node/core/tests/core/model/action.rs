@@ -9,17 +9,17 @@ use confman_core::proposal::{
 use confman_core::publish_request::RequestSpec;
 use confman_testing::builders::{key, path, request_id, spec, subject, value};
 
-use super::heard::Heard;
+use super::oracle::Oracle;
 use super::{LOGINS, id};
 
 /// One command, as people give it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Act {
+pub(super) enum Action {
     Draft {
         login: usize,
         value: u8,
     },
-    Ask {
+    Submit {
         login: usize,
         value: u8,
         by_draft: bool,
@@ -43,18 +43,23 @@ pub(super) enum Act {
     },
 }
 
-impl Act {
+impl Action {
     /// True of what can lead to a version.
     pub(super) fn may_publish(self) -> bool {
         match self {
             Self::Approve { .. } | Self::Publish { .. } => true,
-            Self::Draft { .. } | Self::Ask { .. } | Self::Reject { .. } | Self::Withdraw { .. } => false,
+            Self::Draft { .. } | Self::Submit { .. } | Self::Reject { .. } | Self::Withdraw { .. } => false,
         }
     }
 
     /// The command, by someone who knows what was heard.
-    pub(super) fn command(self, heard: &Heard) -> Command {
-        let digest_of = |request: usize| heard.asked.get(request).map_or(Digest::ZERO, |asked| asked.digest);
+    pub(super) fn command(self, oracle: &Oracle) -> Command {
+        let digest_of = |request: usize| {
+            oracle
+                .requests
+                .get(request)
+                .map_or(Digest::ZERO, |tracked| tracked.digest)
+        };
         let review = |login, digest| AuthenticatedReview {
             actor: actor(login),
             digest,
@@ -66,41 +71,43 @@ impl Act {
             verdict: None,
         };
         match self {
-            Act::Draft { login, value: wanted } => Command::PutDraft(PutDraft {
+            Action::Draft { login, value: number } => Command::PutDraft(PutDraft {
                 actor: actor(login),
                 namespace: path("/payments"),
                 key: key("rate"),
-                value: value(&wanted.to_string()),
+                value: value(&number.to_string()),
                 expected: Precondition::Any,
                 verdict: None,
             }),
-            Act::Ask {
+            Action::Submit {
                 login,
-                value: wanted,
+                value: number,
                 by_draft,
             } => Command::OpenRequest(OpenRequest {
                 actor: actor(login),
                 namespace: path("/payments"),
                 spec: RequestSpec {
-                    value: (!by_draft).then(|| value(&wanted.to_string())),
-                    draft: by_draft.then(|| value(&wanted.to_string()).digest()),
-                    more: spec("", "limit", &wanted.to_string())
+                    value: (!by_draft).then(|| value(&number.to_string())),
+                    draft: by_draft.then(|| value(&number.to_string()).digest()),
+                    more: spec("", "limit", &number.to_string())
                         .changes()
-                        .filter(|_| heard.is_set)
+                        .filter(|_| oracle.is_set)
                         .collect(),
                     ..spec("/payments", "rate", "0")
                 },
                 resubmits: None,
                 verdict: None,
             }),
-            Act::Approve {
+            Action::Approve {
                 login,
                 request,
                 digest_of: seen,
             } => Command::ApproveRequest(reviewing(login, request, digest_of(seen))),
-            Act::Reject { login, request } => Command::RejectRequest(reviewing(login, request, digest_of(request))),
-            Act::Publish { login, request } => Command::PublishApproved(reviewing(login, request, digest_of(request))),
-            Act::Withdraw { login, request } => Command::WithdrawRequest(WithdrawRequest {
+            Action::Reject { login, request } => Command::RejectRequest(reviewing(login, request, digest_of(request))),
+            Action::Publish { login, request } => {
+                Command::PublishApproved(reviewing(login, request, digest_of(request)))
+            }
+            Action::Withdraw { login, request } => Command::WithdrawRequest(WithdrawRequest {
                 request_id: request_id(&id(request)),
                 cause: WithdrawCause::ByActor(review(login, digest_of(request))),
             }),

@@ -10,13 +10,13 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeleteDraft, Review, ReviewRequest};
 use confman_core::publish_request::{GovernanceChange, Operation, PublishRequest, RequestState, Subject};
 use confman_core::state::StateView as _;
-use confman_testing::world::{Entry, World, changes_something, lineage};
+use confman_testing::world::{LoggedProposal, World, changes_governed_state, lineage};
 
-use crate::invariants::sampled;
-use crate::judge::version_of;
+use crate::invariants::sample_worlds;
+use crate::oracle::version_of;
 
 /// What must be done, and how often at least in so many histories.
-const LEAST: [(&str, usize); 25] = [
+const MIN_COUNTS: [(&str, usize); 25] = [
     ("a change set is published", 10),
     ("a change set is superseded", 2),
     ("a deletion is asked for by an object", 100),
@@ -47,86 +47,86 @@ const HISTORIES: usize = 1024;
 
 /// The state that a history has come to, and what was done on the way.
 #[derive(Default)]
-struct Deeds {
+struct Coverage {
     state: MemoryState,
-    done: BTreeMap<&'static str, usize>,
+    counts: BTreeMap<&'static str, usize>,
 }
 
-impl Deeds {
-    fn watch(&mut self, world: &World) {
+impl Coverage {
+    fn record_history(&mut self, world: &World) {
         self.state = MemoryState::default();
         for entry in &world.log {
-            self.see(entry);
+            self.record_entry(entry);
             self.state.commit(entry.applied.changes.clone());
         }
     }
 
-    fn did(&mut self, deed: &'static str, is_done: bool) {
-        *self.done.entry(deed).or_default() += usize::from(is_done);
+    fn count(&mut self, case: &'static str, occurred: bool) {
+        *self.counts.entry(case).or_default() += usize::from(occurred);
     }
 
-    fn see(&mut self, entry: &Entry) {
+    fn record_entry(&mut self, entry: &LoggedProposal) {
         let outcome = match &entry.applied.result {
-            Ok(outcome) if changes_something(&entry.applied) => outcome,
+            Ok(outcome) if changes_governed_state(&entry.applied) => outcome,
             Ok(_) => return,
-            Err(rejection) => return self.refused(&entry.proposal.command, rejection),
+            Err(rejection) => return self.on_rejected(&entry.proposal.command, rejection),
         };
         if let Some(version) = entry.applied.changes.iter().find_map(version_of) {
-            self.published(version);
+            self.on_version_published(version);
         }
         let command = &entry.proposal.command;
-        self.did("a key is written directly", matches!(command, Command::PutEntry(_)));
-        self.did("a key is deleted directly", matches!(command, Command::DeleteEntry(_)));
-        self.did("a draft is written", matches!(command, Command::PutDraft(_)));
+        self.count("a key is written directly", matches!(command, Command::PutEntry(_)));
+        self.count("a key is deleted directly", matches!(command, Command::DeleteEntry(_)));
+        self.count("a draft is written", matches!(command, Command::PutDraft(_)));
         let is_described = matches!(outcome, Outcome::EntryDescribed);
-        self.did("a key is described at once", is_described);
+        self.count("a key is described at once", is_described);
         if let Command::DeleteDraft(command) = command {
-            self.thrown_away(command);
+            self.on_draft_deleted(command);
         }
         if let Outcome::Request(request) = outcome {
-            self.worked_on(command, request);
+            self.on_request_updated(command, request);
         }
     }
 
-    fn thrown_away(&mut self, command: &DeleteDraft) {
-        self.did("a draft is thrown away", true);
+    fn on_draft_deleted(&mut self, command: &DeleteDraft) {
+        self.count("a draft is thrown away", true);
         let comes_from_it = |request: &PublishRequest| {
             let is_of_it = request.namespace == command.namespace && request.key() == Some(&command.key);
             let by_draft = request.spec().is_some_and(|spec| spec.draft.is_some());
             is_of_it && by_draft && request.state == RequestState::PendingReview
         };
         let is_needed = self.state.requests().any(comes_from_it);
-        self.did("a draft is thrown away that an open request came from", is_needed);
+        self.count("a draft is thrown away that an open request came from", is_needed);
     }
 
-    fn worked_on(&mut self, command: &Command, request: &PublishRequest) {
-        let asks_to_delete = request.state == RequestState::PendingReview && is_deletion(request);
-        let (by_object, by_call) = (
+    fn on_request_updated(&mut self, command: &Command, request: &PublishRequest) {
+        let is_pending_deletion = request.state == RequestState::PendingReview && is_deletion(request);
+        let (by_object, by_http) = (
             matches!(command, Command::SubmitRequest(_)),
             matches!(command, Command::OpenRequest(_)),
         );
-        self.did("a deletion is asked for by an object", by_object && asks_to_delete);
-        self.did("a deletion is asked for over HTTP", by_call && asks_to_delete);
+        self.count("a deletion is asked for by an object", by_object && is_pending_deletion);
+        self.count("a deletion is asked for over HTTP", by_http && is_pending_deletion);
         if let Command::ApproveRequest(_) = command {
-            self.approved(request);
+            self.on_approved(request);
         }
         if let Command::PublishApproved(review) = command {
-            self.published_by_hand(review, request);
+            self.on_manual_publish(review, request);
         }
     }
 
-    fn refused(&mut self, command: &Command, rejection: &Rejection) {
+    fn on_rejected(&mut self, command: &Command, rejection: &Rejection) {
         let unreviewed = matches!(command, Command::DeleteEntry(_));
         let is_required = matches!(rejection, Rejection::ApprovalRequired { .. });
-        self.did("a deletion is refused without approval", unreviewed && is_required);
-        let by_hand = matches!(command, Command::PublishApproved(_));
+        self.count("a deletion is refused without approval", unreviewed && is_required);
+        let is_manual = matches!(command, Command::PublishApproved(_));
         let are_too_few = matches!(rejection, Rejection::NotEnoughApprovals { .. });
-        self.did("a publisher finds too few approvals", by_hand && are_too_few);
-        let is_kept = matches!(rejection, Rejection::FinalKey { .. });
-        self.did("a key is refused that a namespace above keeps", is_kept);
+        self.count("a publisher finds too few approvals", is_manual && are_too_few);
+        let is_final = matches!(rejection, Rejection::FinalKey { .. });
+        self.count("a key is refused that a namespace above keeps", is_final);
     }
 
-    fn published(&mut self, version: &Version) {
+    fn on_version_published(&mut self, version: &Version) {
         let value_of = |number| {
             let version = self.state.version(&version.namespace, &version.key, number);
             version
@@ -134,55 +134,55 @@ impl Deeds {
                 .and_then(|version| version.value)
         };
         let was_gone = version.number > 1 && value_of(version.number - 1).is_none();
-        self.did("a deleted key comes again", was_gone && version.value.is_some());
+        self.count("a deleted key comes again", was_gone && version.value.is_some());
     }
 
-    fn approved(&mut self, request: &PublishRequest) {
+    fn on_approved(&mut self, request: &PublishRequest) {
         let is_published = request.state == RequestState::Published;
         match &request.subject {
             Subject::Key(_) => {
-                self.decided(request);
+                self.on_decided(request);
                 let is_deleted = is_published && is_deletion(request);
-                self.did("a deletion is published by the last approval", is_deleted);
+                self.count("a deletion is published by the last approval", is_deleted);
                 let waits = request.state == RequestState::Approved;
-                self.did("what is approved waits", waits);
+                self.count("what is approved waits", waits);
                 let is_automatic = !self.is_manual(&request.namespace);
-                self.did("a request stays manual", waits && is_automatic);
+                self.count("a request stays manual", waits && is_automatic);
             }
             Subject::Governance(change) => match change.as_ref() {
-                GovernanceChange::Settings(_) => self.did("another admin agrees to looser settings", is_published),
+                GovernanceChange::Settings(_) => self.count("another admin agrees to looser settings", is_published),
                 GovernanceChange::Entry { .. } => {
-                    self.did("another admin agrees to what is said of a key", is_published);
+                    self.count("another admin agrees to what is said of a key", is_published);
                 }
                 GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) | GovernanceChange::Cluster(_) => {}
             },
         }
     }
 
-    fn published_by_hand(&mut self, review: &ReviewRequest, request: &PublishRequest) {
-        self.decided(request);
+    fn on_manual_publish(&mut self, review: &ReviewRequest, request: &PublishRequest) {
+        self.on_decided(request);
         let is_published = request.state == RequestState::Published;
         let by = match &review.review {
             Review::Authenticated(_) => "a publisher publishes over HTTP",
             Review::Stamped(_) => "a publisher publishes by a stamp",
         };
-        self.did(by, is_published);
-        self.did("a publisher finds that the base has moved", !is_published);
-        self.did("a deletion is published by hand", is_published && is_deletion(request));
+        self.count(by, is_published);
+        self.count("a publisher finds that the base has moved", !is_published);
+        self.count("a deletion is published by hand", is_published && is_deletion(request));
     }
 
     /// Published or of the past, by whomever.
-    fn decided(&mut self, request: &PublishRequest) {
+    fn on_decided(&mut self, request: &PublishRequest) {
         let is_published = request.state == RequestState::Published;
-        let is_of_the_past = request.state == RequestState::Superseded;
-        self.did("a change set is published", is_published && request.is_set());
-        self.did("a change set is superseded", is_of_the_past && request.is_set());
+        let is_superseded = request.state == RequestState::Superseded;
+        self.count("a change set is published", is_published && request.is_set());
+        self.count("a change set is superseded", is_superseded && request.is_set());
         let by_several = is_published && request.required_approvals > 1;
-        self.did(
+        self.count(
             "a deletion that several had to approve is published",
             by_several && is_deletion(request),
         );
-        self.did("a deletion is of the past", is_of_the_past && is_deletion(request));
+        self.count("a deletion is of the past", is_superseded && is_deletion(request));
     }
 
     fn is_manual(&self, namespace: &NamespacePath) -> bool {
@@ -196,14 +196,14 @@ fn is_deletion(request: &PublishRequest) -> bool {
 }
 
 #[test]
-fn histories_do_all_that_people_can_try_with_a_key() {
-    let mut deeds = Deeds::default();
-    sampled(HISTORIES).for_each(|world| deeds.watch(&world));
-    let counted = |deed: &str| deeds.done.get(deed).copied().unwrap_or(0);
-    let missing: Vec<_> = LEAST
+fn random_histories_cover_every_key_operation() {
+    let mut coverage = Coverage::default();
+    sample_worlds(HISTORIES).for_each(|world| coverage.record_history(&world));
+    let counted = |case: &str| coverage.counts.get(case).copied().unwrap_or(0);
+    let missing: Vec<_> = MIN_COUNTS
         .into_iter()
-        .filter(|(deed, least)| counted(deed) < *least)
+        .filter(|(case, min)| counted(case) < *min)
         .collect();
-    assert_eq!(missing, [], "of {:#?}", deeds.done);
-    assert_eq!(deeds.done.len(), LEAST.len(), "every deed has its least");
+    assert_eq!(missing, [], "of {:#?}", coverage.counts);
+    assert_eq!(coverage.counts.len(), MIN_COUNTS.len(), "every deed has its least");
 }

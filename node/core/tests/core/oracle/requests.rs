@@ -15,14 +15,14 @@ use confman_core::publish_request::{
 use confman_core::value::ConfigValue;
 use confman_testing::builders::spec;
 
-use super::keys::place;
+use super::keys::key_path;
 use super::rights::login_of;
-use super::{Judge, assert_signed};
+use super::{Oracle, assert_signed};
 
 /// A request as its submission told it.
-pub(super) struct Asked {
+pub(super) struct TrackedRequest {
     namespace: NamespacePath,
-    keys: Vec<AskedKey>,
+    keys: Vec<TrackedKey>,
     /// By the strictest settings of those at its submission and at each approval.
     required: usize,
     /// Made while somebody had to publish what is approved; that stays so.
@@ -31,14 +31,14 @@ pub(super) struct Asked {
     /// The login that asked.
     requester: Principal,
     /// Logins of all who had a hand in it.
-    hands: BTreeSet<Principal>,
+    contributors: BTreeSet<Principal>,
     /// Accepted approvals, with the groups at the time.
     approvals: Vec<Actor>,
-    is_over: bool,
+    is_closed: bool,
 }
 
 /// One of its keys.
-struct AskedKey {
+struct TrackedKey {
     key: ConfigKey,
     /// None for a deletion.
     value: Option<ConfigValue>,
@@ -47,55 +47,57 @@ struct AskedKey {
     changes: bool,
 }
 
-impl Judge {
-    pub(super) fn submitted(&mut self, command: &SubmitRequest) {
+impl Oracle {
+    pub(super) fn on_submit(&mut self, command: &SubmitRequest) {
         assert_signed(&command.requester);
         let statement = &command.requester.statement;
         assert_eq!(Some(&statement.cluster_id), self.cluster.as_ref());
         assert!(self.nonces.insert(statement.nonce.clone()), "a nonce twice");
         let claimed = self.claims.get(&command.spec.namespace_ref);
         let namespace = claimed.expect("a declared namespace").clone();
-        self.ask(
+        self.track_request(
             command.request_id.as_str(),
             (&namespace, &command.spec),
             &statement.user.actor(),
         );
     }
 
-    pub(super) fn rolled_back(&mut self, command: &RollBackEntry, outcome: &Outcome) {
-        self.may(&command.actor, Role::Publisher, &command.namespace);
+    pub(super) fn on_rollback(&mut self, command: &RollBackEntry, outcome: &Outcome) {
+        self.assert_role(&command.actor, Role::Publisher, &command.namespace);
         let spec = RequestSpec {
             operation: Operation::Rollback,
             value: None,
             to_version: Some(command.to_version),
             ..spec(command.namespace.as_str(), command.key.as_str(), "0")
         };
-        self.opened(outcome, (&command.namespace, &spec), &command.actor);
+        self.on_open(outcome, (&command.namespace, &spec), &command.actor);
     }
 
-    pub(super) fn opened(&mut self, outcome: &Outcome, what: (&NamespacePath, &RequestSpec), by: &Actor) {
-        self.ask(request(outcome).id.as_str(), what, by);
+    pub(super) fn on_open(&mut self, outcome: &Outcome, what: (&NamespacePath, &RequestSpec), by: &Actor) {
+        self.track_request(request(outcome).id.as_str(), what, by);
     }
 
-    fn ask(&mut self, id: &str, (namespace, spec): (&NamespacePath, &RequestSpec), actor: &Actor) {
+    fn track_request(&mut self, id: &str, (namespace, spec): (&NamespacePath, &RequestSpec), actor: &Actor) {
         let at = namespace.as_str();
-        self.may(actor, Role::Editor, namespace);
+        self.assert_role(actor, Role::Editor, namespace);
         let login = actor.principal.clone();
-        let mut hands: BTreeSet<_> = spec.on_behalf_of.iter().map(|name| login_of(name)).collect();
-        hands.insert(login.clone());
+        let mut contributors: BTreeSet<_> = spec.on_behalf_of.iter().map(|name| login_of(name)).collect();
+        contributors.insert(login.clone());
         let (mut keys, mut contents) = (Vec::new(), Vec::new());
         for change in spec.changes() {
-            let place = place(namespace, &change.key);
+            let location = key_path(namespace, &change.key);
             let value = if let Some(number) = change.to_version {
-                self.keys.value(&place, number)
+                self.keys.value(&location, number)
             } else {
-                let wanted = change.draft.or_else(|| change.value.as_ref().map(ConfigValue::digest));
-                let draft = self.keys.draft_of(&place, |value| Some(value.digest()) == wanted);
-                hands.extend(draft.iter().flat_map(|draft| draft.hands.iter().cloned()));
+                let digest_to_publish = change.draft.or_else(|| change.value.as_ref().map(ConfigValue::digest));
+                let draft = self
+                    .keys
+                    .draft_of(&location, |value| Some(value.digest()) == digest_to_publish);
+                contributors.extend(draft.iter().flat_map(|draft| draft.contributors.iter().cloned()));
                 change.value.or_else(|| draft.map(|draft| draft.value.clone()))
             };
-            let base = self.keys.last_version(&place);
-            let live = (base > 0).then(|| self.keys.value(&place, base)).flatten();
+            let base = self.keys.last_version(&location);
+            let live = (base > 0).then(|| self.keys.value(&location, base)).flatten();
             let changes = !spec.is_set() || live != value;
             contents.extend(changes.then(|| {
                 content_digest(&Content {
@@ -108,7 +110,7 @@ impl Judge {
                     to_version: change.to_version,
                 })
             }));
-            keys.push(AskedKey {
+            keys.push(TrackedKey {
                 key: change.key,
                 value,
                 base,
@@ -120,40 +122,40 @@ impl Judge {
         } else {
             contents[0]
         };
-        let asked = Asked {
+        let tracked = TrackedRequest {
             namespace: namespace.clone(),
             keys,
             required: self.rights.required(at, &login),
             is_manual: self.rights.is_manual(at),
             digest,
             requester: login,
-            hands,
+            contributors,
             approvals: Vec::new(),
-            is_over: false,
+            is_closed: false,
         };
-        self.asked.insert(id.to_owned(), asked);
+        self.requests.insert(id.to_owned(), tracked);
     }
 
     /// Rejected or taken back.
-    pub(super) fn ended(&mut self, id: &str) {
-        self.asked.get_mut(id).expect("it was submitted").is_over = true;
+    pub(super) fn on_close(&mut self, id: &str) {
+        self.requests.get_mut(id).expect("it was submitted").is_closed = true;
     }
 
-    pub(super) fn approved(&mut self, review: &ReviewRequest, outcome: &Outcome, published: &[&Version]) {
+    pub(super) fn on_approve(&mut self, review: &ReviewRequest, outcome: &Outcome, published: &[&Version]) {
         let approver = self.reviewer(review, Decision::Approve);
         let id = review.request_id.as_str();
-        let asked = self.asked.get_mut(id).expect("it was submitted");
-        asked.approvals.push(approver);
-        let asked = &self.asked[id];
-        let waits = asked.is_manual || self.rights.is_manual(asked.namespace.as_str());
-        self.decided(id, request(outcome), published, waits);
+        let tracked = self.requests.get_mut(id).expect("it was submitted");
+        tracked.approvals.push(approver);
+        let tracked = &self.requests[id];
+        let waits = tracked.is_manual || self.rights.is_manual(tracked.namespace.as_str());
+        self.assert_decision(id, request(outcome), published, waits);
     }
 
-    pub(super) fn published_by_hand(&mut self, review: &ReviewRequest, outcome: &Outcome, published: &[&Version]) {
+    pub(super) fn on_manual_publish(&mut self, review: &ReviewRequest, outcome: &Outcome, published: &[&Version]) {
         let by = self.reviewer(review, Decision::Publish);
         let id = review.request_id.as_str();
-        self.may(&by, Role::Publisher, &self.asked[id].namespace);
-        self.decided(id, request(outcome), published, false);
+        self.assert_role(&by, Role::Publisher, &self.requests[id].namespace);
+        self.assert_decision(id, request(outcome), published, false);
     }
 
     /// Who reviewed an open request, having seen just what was asked for.
@@ -170,34 +172,34 @@ impl Judge {
             }
             Review::Authenticated(review) => (review.actor.clone(), review.digest),
         };
-        let asked = self.asked.get(id).expect("it was submitted");
-        assert_eq!(digest, asked.digest, "they said it of what was asked for");
-        assert!(!asked.is_over, "what has ended stays so");
+        let tracked = self.requests.get(id).expect("it was submitted");
+        assert_eq!(digest, tracked.digest, "they said it of what was asked for");
+        assert!(!tracked.is_closed, "what has ended stays so");
         actor
     }
 
     /// Whose approvals count now.
-    fn eligible(&self, asked: &Asked) -> BTreeSet<Principal> {
+    fn eligible(&self, tracked: &TrackedRequest) -> BTreeSet<Principal> {
         let rights = &self.rights;
-        let hands: BTreeSet<_> = asked.hands.iter().map(|login| rights.person(login)).collect();
-        asked
+        let contributors: BTreeSet<_> = tracked.contributors.iter().map(|login| rights.person(login)).collect();
+        tracked
             .approvals
             .iter()
             .filter(|actor| rights.is_human(&actor.principal))
-            .filter(|actor| !hands.contains(&rights.person(&actor.principal)))
-            .filter(|actor| rights.rank(asked.namespace.as_str(), actor) >= Some(Role::Publisher))
+            .filter(|actor| !contributors.contains(&rights.person(&actor.principal)))
+            .filter(|actor| rights.strongest_role(tracked.namespace.as_str(), actor) >= Some(Role::Publisher))
             .map(|actor| rights.person(&actor.principal))
             .collect()
     }
 
     /// Fails unless the request is now as what is known of it says; `waits` for somebody to publish it.
-    fn decided(&mut self, id: &str, request: &PublishRequest, published: &[&Version], waits: bool) {
-        let asked = &self.asked[id];
-        let now = self.rights.required(asked.namespace.as_str(), &asked.requester);
-        let required = asked.required.max(now);
-        let eligible = self.eligible(asked);
-        let has_moved = |key: &AskedKey| self.keys.last_version(&place(&asked.namespace, &key.key)) != key.base;
-        let expected = if asked.keys.iter().any(has_moved) {
+    fn assert_decision(&mut self, id: &str, request: &PublishRequest, published: &[&Version], waits: bool) {
+        let tracked = &self.requests[id];
+        let now = self.rights.required(tracked.namespace.as_str(), &tracked.requester);
+        let required = tracked.required.max(now);
+        let eligible = self.eligible(tracked);
+        let has_moved = |key: &TrackedKey| self.keys.last_version(&key_path(&tracked.namespace, &key.key)) != key.base;
+        let expected = if tracked.keys.iter().any(has_moved) {
             RequestState::Superseded
         } else if eligible.len() < required {
             RequestState::PendingReview
@@ -209,20 +211,20 @@ impl Judge {
         let count = eligible.len();
         assert_eq!(request.state, expected, "{count} of {required}: {eligible:?}");
         let is_published = expected == RequestState::Published;
-        let due: Vec<_> = asked.keys.iter().filter(|key| is_published && key.changes).collect();
+        let due: Vec<_> = tracked.keys.iter().filter(|key| is_published && key.changes).collect();
         assert_eq!(published.len(), due.len(), "all keys or none");
         for (version, key) in published.iter().zip(due) {
             let counted: BTreeSet<Principal> = version.approvers.iter().cloned().collect();
             assert_eq!(counted, eligible);
             assert_eq!(version.approvers.len(), eligible.len(), "each of them once");
             assert_eq!(version.value, key.value, "what was asked for is what is live");
-            assert_eq!((&version.namespace, &version.key), (&asked.namespace, &key.key));
+            assert_eq!((&version.namespace, &version.key), (&tracked.namespace, &key.key));
         }
-        let asked = self.asked.get_mut(id).expect("it was submitted");
+        let tracked = self.requests.get_mut(id).expect("it was submitted");
         if expected != RequestState::Superseded {
-            asked.required = required;
+            tracked.required = required;
         }
-        asked.is_over = is_published || expected == RequestState::Superseded;
+        tracked.is_closed = is_published || expected == RequestState::Superseded;
     }
 }
 

@@ -9,43 +9,49 @@ use confman_core::namespace::{Governance, NamespaceSettings};
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, Review, ReviewRequest};
 
-use super::Judge;
-use super::keys::{Place, place};
+use super::Oracle;
+use super::keys::{KeyPath, key_path};
 
 /// What one admin alone does not decide.
-enum Wanted {
+enum PendingChange {
     Settings {
         path: NamespacePath,
         /// Name of the object that asked.
         object: Option<String>,
         governance: Governance,
     },
-    Said(Place, EntryMeta),
-    Persons(BTreeMap<Principal, Principal>),
+    EntryMeta(KeyPath, EntryMeta),
+    Aliases(BTreeMap<Principal, Principal>),
 }
 
 /// The same, and the login that asked for it.
 pub(super) struct Pending {
     by: Principal,
-    wanted: Wanted,
+    change: PendingChange,
 }
 
 impl Pending {
     /// What `command` asked for.
-    pub(super) fn of(command: &Command) -> Self {
-        let settings = |path: &NamespacePath, object, settings: &NamespaceSettings| Wanted::Settings {
+    pub(super) fn from_command(command: &Command) -> Self {
+        let settings = |path: &NamespacePath, object, settings: &NamespaceSettings| PendingChange::Settings {
             path: path.clone(),
             object,
             governance: settings.governance.clone(),
         };
-        let (by, wanted) = if let Command::SetIdentity(command) = command {
-            (command.actor.clone(), Wanted::Persons(command.identity.aliases.clone()))
+        let (by, change) = if let Command::SetIdentity(command) = command {
+            (
+                command.actor.clone(),
+                PendingChange::Aliases(command.identity.aliases.clone()),
+            )
         } else if let Command::DescribeEntry(command) = command {
-            let place = place(&command.namespace, &command.key);
-            (command.actor.clone(), Wanted::Said(place, command.meta.clone()))
+            let location = key_path(&command.namespace, &command.key);
+            (
+                command.actor.clone(),
+                PendingChange::EntryMeta(location, command.meta.clone()),
+            )
         } else if let Command::DeclareNamespace(command) = command {
-            let wanted = settings(&command.path, Some(command.claim.name.clone()), &command.settings);
-            (command.governance.statement.user.actor(), wanted)
+            let change = settings(&command.path, Some(command.claim.name.clone()), &command.settings);
+            (command.governance.statement.user.actor(), change)
         } else if let Command::PutNamespace(command) = command {
             (command.actor.clone(), settings(&command.path, None, &command.settings))
         } else {
@@ -53,33 +59,33 @@ impl Pending {
         };
         Self {
             by: by.principal,
-            wanted,
+            change,
         }
     }
 }
 
-impl Judge {
+impl Oracle {
     /// Another admin of `/` has agreed.
-    pub(super) fn agreed(&mut self, review: &ReviewRequest) {
+    pub(super) fn on_governance_approved(&mut self, review: &ReviewRequest) {
         let pending = self.pending.remove(review.request_id.as_str());
-        let Pending { by, wanted } = pending.expect("it is there");
+        let Pending { by, change } = pending.expect("it is there");
         let Review::Authenticated(review) = &review.review else {
             unreachable!("nobody stamps that");
         };
         let approver = &review.actor;
         assert_ne!(approver.principal, by, "another one agreed");
-        self.may(approver, Role::Admin, &NamespacePath::root());
-        match wanted {
-            Wanted::Settings {
+        self.assert_role(approver, Role::Admin, &NamespacePath::root());
+        match change {
+            PendingChange::Settings {
                 path,
                 object,
                 governance,
             } => {
-                self.rights.govern(&path, governance);
+                self.rights.set_governance(&path, governance);
                 self.claims.extend(object.map(|object| (object, path)));
             }
-            Wanted::Said(place, meta) => self.keys.described(place, meta),
-            Wanted::Persons(persons) => self.rights.identify(persons),
+            PendingChange::EntryMeta(location, meta) => self.keys.set_meta(location, meta),
+            PendingChange::Aliases(persons) => self.rights.set_aliases(persons),
         }
     }
 }

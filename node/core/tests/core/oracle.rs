@@ -1,13 +1,12 @@
 //! Judges publications by the log alone: what was proposed and whether it was accepted, with rules written a second time.
 
-mod asked;
 mod keys;
 mod pending;
+mod requests;
 mod rights;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use asked::Asked;
 use confman_core::access::Role;
 use confman_core::entry::Version;
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath};
@@ -19,90 +18,94 @@ use confman_core::stamp::{Signed, Statement};
 use confman_core::state::Change;
 use confman_core::value::ConfigValue;
 use confman_testing::builders::signing_key;
-use confman_testing::world::{Entry, changes_something};
+use confman_testing::world::{LoggedProposal, changes_governed_state};
 use ed25519_dalek::{Signature, Verifier as _};
-use keys::{Keys, Place, place};
+use keys::{KeyPath, Keys, key_path};
 use pending::Pending;
+use requests::TrackedRequest;
 use rights::Rights;
 
 /// What follows from the accepted entries so far.
 #[derive(Default)]
-pub(crate) struct Judge {
+pub(crate) struct Oracle {
     cluster: Option<ClusterId>,
     rights: Rights,
     /// Path by object name.
     claims: BTreeMap<String, NamespacePath>,
     keys: Keys,
-    asked: BTreeMap<String, Asked>,
+    requests: BTreeMap<String, TrackedRequest>,
     nonces: BTreeSet<String>,
     /// What waits for another admin, by request.
     pending: BTreeMap<String, Pending>,
 }
 
-impl Judge {
+impl Oracle {
     /// Takes in one entry; fails the test if it published what should not have been.
-    pub(crate) fn judge(&mut self, entry: &Entry) {
-        let (Ok(outcome), true) = (&entry.applied.result, changes_something(&entry.applied)) else {
+    pub(crate) fn check_entry(&mut self, entry: &LoggedProposal) {
+        let (Ok(outcome), true) = (&entry.applied.result, changes_governed_state(&entry.applied)) else {
             return;
         };
         let published: Vec<&Version> = entry.applied.changes.iter().filter_map(version_of).collect();
         let mut may_publish = false;
         if let Outcome::GovernancePending { request_id, .. } = outcome {
             // What waits for others is not in force.
-            let pending = Pending::of(&entry.proposal.command);
+            let pending = Pending::from_command(&entry.proposal.command);
             self.pending.insert(request_id.to_string(), pending);
             return;
         }
         match &entry.proposal.command {
             Command::ApproveRequest(review) if self.pending.contains_key(review.request_id.as_str()) => {
-                self.agreed(review);
+                self.on_governance_approved(review);
             }
-            Command::InitialiseCluster(command) => self.initialised(command),
+            Command::InitialiseCluster(command) => self.on_initialise(command),
             Command::DeclareNamespace(command) => {
                 self.claims.insert(command.claim.name.clone(), command.path.clone());
-                self.rights.govern(&command.path, command.settings.governance.clone());
+                self.rights
+                    .set_governance(&command.path, command.settings.governance.clone());
             }
-            Command::PutNamespace(command) => self.rights.govern(&command.path, command.settings.governance.clone()),
+            Command::PutNamespace(command) => self
+                .rights
+                .set_governance(&command.path, command.settings.governance.clone()),
             Command::ReleaseNamespace(command) => _ = self.claims.remove(&command.claim.name),
-            Command::SubmitRequest(command) => self.submitted(command),
-            Command::PutDraft(command) => self.drafted(command),
+            Command::SubmitRequest(command) => self.on_submit(command),
+            Command::PutDraft(command) => self.on_put_draft(command),
             Command::DeleteDraft(command) => {
-                self.may(&command.actor, Role::Editor, &command.namespace);
-                self.keys.draft_gone(&place(&command.namespace, &command.key));
+                self.assert_role(&command.actor, Role::Editor, &command.namespace);
+                self.keys.delete_draft(&key_path(&command.namespace, &command.key));
             }
             Command::OpenRequest(command) => {
-                self.opened(outcome, (&command.namespace, &command.spec), &command.actor);
+                self.on_open(outcome, (&command.namespace, &command.spec), &command.actor);
             }
-            Command::RollBackEntry(command) => self.rolled_back(command, outcome),
+            Command::RollBackEntry(command) => self.on_rollback(command, outcome),
             Command::ApproveRequest(review) => {
-                self.approved(review, outcome, &published);
+                self.on_approve(review, outcome, &published);
                 may_publish = true;
             }
             Command::PublishApproved(review) => {
-                self.published_by_hand(review, outcome, &published);
+                self.on_manual_publish(review, outcome, &published);
                 may_publish = true;
             }
             Command::PutEntry(command) => {
-                let place = (&command.namespace, &command.key);
-                self.unreviewed(&command.actor, place, Some(&command.value), &published);
+                let location = (&command.namespace, &command.key);
+                self.on_direct_write(&command.actor, location, Some(&command.value), &published);
                 may_publish = true;
             }
             Command::DeleteEntry(command) => {
-                let place = (&command.namespace, &command.key);
-                self.unreviewed(&command.actor, place, None, &published);
+                let location = (&command.namespace, &command.key);
+                self.on_direct_write(&command.actor, location, None, &published);
                 may_publish = true;
             }
             Command::DescribeEntry(command) => {
-                self.may(&command.actor, Role::Admin, &command.namespace);
-                let place = place(&command.namespace, &command.key);
+                self.assert_role(&command.actor, Role::Admin, &command.namespace);
+                let location = key_path(&command.namespace, &command.key);
                 assert!(
-                    self.keys.only_tightens(&place, &command.meta),
+                    self.keys.only_tightens(&location, &command.meta),
                     "one admin alone loosened"
                 );
-                self.keys.described(place, command.meta.clone());
+                self.keys.set_meta(location, command.meta.clone());
             }
-            Command::RejectRequest(review) => self.ended(review.request_id.as_str()),
-            Command::WithdrawRequest(command) => self.ended(command.request_id.as_str()),
+            Command::RejectRequest(review) => self.on_close(review.request_id.as_str()),
+            Command::WithdrawRequest(command) => self.on_close(command.request_id.as_str()),
             Command::RegisterStampKey(_) | Command::RetireStampKey(_) | Command::AddStampKey(_) => {}
             Command::SetIdentity(_) => unreachable!("one admin alone says who is who"),
             Command::DeleteNamespace(_)
@@ -124,23 +127,23 @@ impl Judge {
             "only approvals, publishers and direct writes publish"
         );
         for version in published {
-            self.check_not_kept(version);
-            self.keys.published(version);
+            self.assert_not_final(version);
+            self.keys.add_version(version);
         }
     }
 
     /// Nobody has a key that a namespace above keeps for itself.
-    fn check_not_kept(&self, version: &Version) {
+    fn assert_not_final(&self, version: &Version) {
         let above = self.rights.inherited(version.namespace.as_str());
-        let kept = |above: &&str| {
-            let place: Place = ((*above).to_owned(), version.key.to_string());
-            self.keys.is_kept(&place)
+        let is_final = |above: &&str| {
+            let location: KeyPath = ((*above).to_owned(), version.key.to_string());
+            self.keys.is_final(&location)
         };
-        let keeper = above.into_iter().find(kept);
-        assert!(version.value.is_none() || keeper.is_none(), "{keeper:?} keeps it");
+        let final_in = above.into_iter().find(is_final);
+        assert!(version.value.is_none() || final_in.is_none(), "{final_in:?} keeps it");
     }
 
-    fn initialised(&mut self, command: &InitialiseCluster) {
+    fn on_initialise(&mut self, command: &InitialiseCluster) {
         let admins = command.root_admins.iter().cloned().collect();
         self.cluster = Some(command.cluster_id.clone());
         let governance = Governance {
@@ -148,44 +151,48 @@ impl Judge {
             workflow: Some(command.workflow),
             ..Governance::inherited()
         };
-        self.rights.govern(&NamespacePath::root(), governance);
+        self.rights.set_governance(&NamespacePath::root(), governance);
     }
 
-    fn drafted(&mut self, command: &PutDraft) {
-        self.may(&command.actor, Role::Editor, &command.namespace);
-        self.keys.drafted(
-            place(&command.namespace, &command.key),
+    fn on_put_draft(&mut self, command: &PutDraft) {
+        self.assert_role(&command.actor, Role::Editor, &command.namespace);
+        self.keys.put_draft(
+            key_path(&command.namespace, &command.key),
             command.value.clone(),
             command.actor.principal.clone(),
         );
     }
 
     /// A version that nobody was asked about.
-    fn unreviewed(
+    fn on_direct_write(
         &self,
         by: &Actor,
         (namespace, key): (&NamespacePath, &ConfigKey),
-        wanted: Option<&ConfigValue>,
+        expected: Option<&ConfigValue>,
         published: &[&Version],
     ) {
         let [version] = published else {
             unreachable!("{} versions of one", published.len());
         };
         assert_eq!((&version.namespace, &version.key), (namespace, key));
-        assert_eq!(version.value.as_ref(), wanted);
+        assert_eq!(version.value.as_ref(), expected);
         assert!(
-            wanted.is_some() || self.keys.is_live(&place(namespace, key)),
+            expected.is_some() || self.keys.is_live(&key_path(namespace, key)),
             "it was gone"
         );
         let workflow = self.rights.workflow(namespace.as_str());
         assert!(!workflow.require_approval, "approval was required in {namespace}");
-        self.may(by, Role::Publisher, namespace);
+        self.assert_role(by, Role::Publisher, namespace);
     }
 
     /// Fails unless `who` has at least this role.
-    fn may(&self, who: &Actor, least: Role, namespace: &NamespacePath) {
-        let rank = self.rights.rank(namespace.as_str(), who);
-        assert!(rank >= Some(least), "{:?} is no {least} in {namespace}", who.principal);
+    fn assert_role(&self, who: &Actor, min_role: Role, namespace: &NamespacePath) {
+        let rank = self.rights.strongest_role(namespace.as_str(), who);
+        assert!(
+            rank >= Some(min_role),
+            "{:?} is no {min_role} in {namespace}",
+            who.principal
+        );
     }
 }
 

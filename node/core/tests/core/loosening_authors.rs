@@ -13,7 +13,7 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest};
 use confman_core::publish_request::RequestState;
 use confman_core::state::StateView as _;
-use confman_testing::builders::{governance, initialise, making, proposal, settings, workflow};
+use confman_testing::builders::{governance, initialise, proposal, put_namespace_command, settings, workflow};
 
 const ADMINS: [&str; 2] = ["ann", "amy"];
 /// Who may become a viewer: each is a loosening of its own.
@@ -22,50 +22,50 @@ const VIEWERS: [&str; 2] = ["eve", "zoe"];
 const DEPTH: usize = 4;
 
 #[derive(Clone, Copy, Debug)]
-enum Act {
+enum Action {
     /// Writes the file anew, with these viewers, and asks for what it says.
     Write(usize, &'static [&'static str]),
     Approve(usize),
     Reject(usize),
 }
 
-const ACTS: [Act; 12] = [
-    Act::Write(0, &[]),
-    Act::Write(0, &["eve"]),
-    Act::Write(0, &["zoe"]),
-    Act::Write(0, &["eve", "zoe"]),
-    Act::Write(1, &[]),
-    Act::Write(1, &["eve"]),
-    Act::Write(1, &["zoe"]),
-    Act::Write(1, &["eve", "zoe"]),
-    Act::Approve(0),
-    Act::Approve(1),
-    Act::Reject(0),
-    Act::Reject(1),
+const ACTIONS: [Action; 12] = [
+    Action::Write(0, &[]),
+    Action::Write(0, &["eve"]),
+    Action::Write(0, &["zoe"]),
+    Action::Write(0, &["eve", "zoe"]),
+    Action::Write(1, &[]),
+    Action::Write(1, &["eve"]),
+    Action::Write(1, &["zoe"]),
+    Action::Write(1, &["eve", "zoe"]),
+    Action::Approve(0),
+    Action::Approve(1),
+    Action::Reject(0),
+    Action::Reject(1),
 ];
 
 #[derive(Clone)]
-struct Desk {
+struct Model {
     memory: MemoryState,
     index: u64,
     /// The viewers in the file, and which admin wrote each.
-    file: BTreeMap<&'static str, usize>,
-    asked_by: usize,
-    done: Vec<Act>,
+    manifest: BTreeMap<&'static str, usize>,
+    requester: usize,
+    history: Vec<Action>,
 }
 
-impl Desk {
+impl Model {
     fn new() -> Self {
-        let mut desk = Self {
+        let mut model = Self {
             memory: MemoryState::default(),
             index: 0,
-            file: BTreeMap::new(),
-            asked_by: 0,
-            done: Vec::new(),
+            manifest: BTreeMap::new(),
+            requester: 0,
+            history: Vec::new(),
         };
-        let begun = desk.apply(initialise("c1", &ADMINS, workflow(1), None));
+        let begun = model.apply(initialise("c1", &ADMINS, workflow(1), None));
         begun.expect("a bootstrap");
-        desk
+        model
     }
 
     fn apply(&mut self, command: Command) -> Result<Outcome, Rejection> {
@@ -91,10 +91,10 @@ impl Desk {
     }
 
     fn write(&mut self, admin: usize, viewers: &[&'static str]) {
-        let before = std::mem::take(&mut self.file);
+        let before = std::mem::take(&mut self.manifest);
         let writer = |viewer| before.get(viewer).copied().unwrap_or(admin);
-        self.file = viewers.iter().map(|viewer| (*viewer, writer(*viewer))).collect();
-        self.asked_by = admin;
+        self.manifest = viewers.iter().map(|viewer| (*viewer, writer(*viewer))).collect();
+        self.requester = admin;
         let mut roles = vec![(Role::Admin, &ADMINS[..])];
         if !viewers.is_empty() {
             roles.push((Role::Viewer, viewers));
@@ -103,20 +103,20 @@ impl Desk {
             workflow: Some(workflow(1)),
             ..governance(&roles)
         };
-        let written = self.apply(making(ADMINS[admin], "/", settings(governance)));
+        let written = self.apply(put_namespace_command(ADMINS[admin], "/", settings(governance)));
         written.expect("an admin may ask for it");
     }
 
     /// What `admin` says about the request that waits; none if none does, or it does not count.
-    fn review(&mut self, admin: usize, of: fn(ReviewRequest) -> Command) -> Option<RequestState> {
-        let waits = self.memory.requests().find(|request| !request.state.is_final())?;
+    fn review(&mut self, admin: usize, to_command: fn(ReviewRequest) -> Command) -> Option<RequestState> {
+        let open = self.memory.requests().find(|request| !request.state.is_final())?;
         let review = AuthenticatedReview {
             actor: Actor::new(Principal::user(ADMINS[admin])),
-            digest: waits.digest,
+            digest: open.digest,
             comment: None,
         };
-        let command = of(ReviewRequest {
-            request_id: waits.id.clone(),
+        let command = to_command(ReviewRequest {
+            request_id: open.id.clone(),
             review: Review::Authenticated(review),
             verdict: None,
         });
@@ -127,25 +127,25 @@ impl Desk {
         }
     }
 
-    fn act(&mut self, act: Act) {
-        match act {
-            Act::Write(admin, viewers) => self.write(admin, viewers),
-            Act::Approve(admin) => {
+    fn perform(&mut self, action: Action) {
+        match action {
+            Action::Write(admin, viewers) => self.write(admin, viewers),
+            Action::Approve(admin) => {
                 let before = self.viewers();
                 if self.review(admin, Command::ApproveRequest) != Some(RequestState::Published) {
                     return;
                 }
-                assert_ne!(self.asked_by, admin, "who asked has agreed: {:?}", self.done);
-                for (viewer, writer) in &self.file {
+                assert_ne!(self.requester, admin, "who asked has agreed: {:?}", self.history);
+                for (viewer, writer) in &self.manifest {
                     let is_new = !before.contains(*viewer);
                     assert!(
                         !is_new || *writer != admin,
                         "{viewer} is their own word: {:?}",
-                        self.done
+                        self.history
                     );
                 }
             }
-            Act::Reject(admin) => drop(self.review(admin, Command::RejectRequest)),
+            Action::Reject(admin) => drop(self.review(admin, Command::RejectRequest)),
         }
     }
 
@@ -153,20 +153,25 @@ impl Desk {
     fn assert_not_stuck(&self) {
         for admin in 0..ADMINS.len() {
             for viewer in VIEWERS {
-                let mut desk = self.clone();
-                desk.write(admin, &[]);
-                desk.write(admin, &[viewer]);
-                let agreed = desk.review(1 - admin, Command::ApproveRequest);
-                assert_eq!(agreed, Some(RequestState::Published), "{viewer} after {:?}", self.done);
+                let mut model = self.clone();
+                model.write(admin, &[]);
+                model.write(admin, &[viewer]);
+                let agreed = model.review(1 - admin, Command::ApproveRequest);
+                assert_eq!(
+                    agreed,
+                    Some(RequestState::Published),
+                    "{viewer} after {:?}",
+                    self.history
+                );
             }
         }
     }
 
     fn explore(&self, depth: usize) {
-        for act in ACTS {
+        for action in ACTIONS {
             let mut next = self.clone();
-            next.done.push(act);
-            next.act(act);
+            next.history.push(action);
+            next.perform(action);
             if depth > 1 {
                 next.assert_not_stuck();
                 next.explore(depth - 1);
@@ -176,6 +181,6 @@ impl Desk {
 }
 
 #[test]
-fn of_two_admins_nobody_agrees_to_their_own_words_and_nobody_is_stuck() {
-    Desk::new().explore(DEPTH);
+fn authors_cannot_approve_own_loosening_and_never_deadlock() {
+    Model::new().explore(DEPTH);
 }

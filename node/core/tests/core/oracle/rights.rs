@@ -17,11 +17,11 @@ pub(super) struct Rights {
 }
 
 impl Rights {
-    pub(super) fn govern(&mut self, path: &NamespacePath, governance: Governance) {
+    pub(super) fn set_governance(&mut self, path: &NamespacePath, governance: Governance) {
         self.governance.insert(path.to_string(), governance);
     }
 
-    pub(super) fn identify(&mut self, persons: BTreeMap<Principal, Principal>) {
+    pub(super) fn set_aliases(&mut self, persons: BTreeMap<Principal, Principal>) {
         self.persons = persons;
     }
 
@@ -57,14 +57,14 @@ impl Rights {
         above.split_off(1)
     }
 
-    pub(super) fn rank(&self, namespace: &str, actor: &Actor) -> Option<Role> {
+    pub(super) fn strongest_role(&self, namespace: &str, actor: &Actor) -> Option<Role> {
         let mut names: Vec<String> = actor.groups.iter().map(ToString::to_string).collect();
         names.push(self.person(&actor.principal).to_string());
-        self.rank_of_any(namespace, &names)
+        self.strongest_role_of_any(namespace, &names)
     }
 
     /// The strongest role that one of the subjects `names` holds.
-    fn rank_of_any(&self, namespace: &str, names: &[String]) -> Option<Role> {
+    fn strongest_role_of_any(&self, namespace: &str, names: &[String]) -> Option<Role> {
         let mut ranks = BTreeSet::new();
         let mut reaches = true;
         for (path, governance) in self.lineage(namespace) {
@@ -82,8 +82,8 @@ impl Rights {
     pub(super) fn workflow(&self, namespace: &str) -> Workflow {
         let mut strictest: Option<Workflow> = None;
         for (path, governance) in self.lineage(namespace) {
-            let unsaid = (path == "/").then(|| workflow(1));
-            if let Some(own) = governance.workflow.or(unsaid) {
+            let root_default = (path == "/").then(|| workflow(1));
+            if let Some(own) = governance.workflow.or(root_default) {
                 let before = strictest.unwrap_or(own);
                 strictest = Some(Workflow {
                     require_approval: before.require_approval | own.require_approval,

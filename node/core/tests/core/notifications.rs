@@ -13,7 +13,7 @@ use confman_core::webhook::{Delivery, DeliveryResult, FailureCause, TargetHealth
 use confman_testing::builders::{UNREVIEWED, governance, key, path, settings, webhook_target, workflow};
 use confman_testing::world::World;
 
-const TAKEN: DeliveryResult = DeliveryResult::Delivered { status: 200 };
+const DELIVERED: DeliveryResult = DeliveryResult::Delivered { status: 200 };
 const DOWN: DeliveryResult = DeliveryResult::Failed {
     cause: FailureCause::ConnectFailed,
 };
@@ -30,12 +30,12 @@ fn world(floor: Workflow) -> World {
         webhooks: vec![webhook_target("hook")],
         ..settings(governance(roles))
     };
-    let command = world.declaration_of("root", "/payments", "payments", settings);
+    let command = world.declaration_with_settings("root", "/payments", "payments", settings);
     world.apply(Command::DeclareNamespace(command)).expect("a declaration");
     world
 }
 
-fn waiting(world: &World) -> Vec<Delivery> {
+fn queued_deliveries(world: &World) -> Vec<Delivery> {
     world.state.deliveries().cloned().collect()
 }
 
@@ -56,7 +56,7 @@ fn record(world: &mut World, delivery: &Delivery, result: DeliveryResult) {
     assert_eq!(world.apply(command), Ok(Outcome::DeliveryRecorded));
 }
 
-fn note(version: u64) -> Command {
+fn note_rotation(version: u64) -> Command {
     Command::NoteRotation(NoteRotation {
         namespace: path("/payments"),
         key: key("rate"),
@@ -65,25 +65,28 @@ fn note(version: u64) -> Command {
 }
 
 #[test]
-fn one_entry_that_tells_a_target_twice_counts_both() {
+fn two_events_in_one_entry_queue_two_deliveries() {
     let mut world = world(workflow(1));
     world.submit("ada", "r1", "1").expect("a submission");
     world.approve("bob", "r1").expect("a publication");
-    let events: BTreeSet<_> = waiting(&world).iter().map(|delivery| delivery.event).collect();
+    let events: BTreeSet<_> = queued_deliveries(&world)
+        .iter()
+        .map(|delivery| delivery.event)
+        .collect();
     let all = [WebhookEvent::Submitted, WebhookEvent::Approved, WebhookEvent::Published];
     assert_eq!(events, BTreeSet::from(all));
     assert_eq!(health(&world).waiting, 3);
 }
 
 #[test]
-fn what_waits_goes_down_as_deliveries_are_finished() {
+fn finished_deliveries_leave_queue() {
     let mut world = world(UNREVIEWED);
     for text in ["1", "2", "3"] {
         world.put("bob", text).expect("a write");
     }
-    let deliveries = waiting(&world);
-    record(&mut world, &deliveries[0], TAKEN);
-    record(&mut world, &deliveries[0], TAKEN);
+    let deliveries = queued_deliveries(&world);
+    record(&mut world, &deliveries[0], DELIVERED);
+    record(&mut world, &deliveries[0], DELIVERED);
     record(&mut world, &deliveries[1], GONE);
     let now = health(&world);
     assert_eq!(
@@ -91,16 +94,16 @@ fn what_waits_goes_down_as_deliveries_are_finished() {
         (1, 1, 1),
         "a repeat counts once"
     );
-    assert_eq!(waiting(&world).len(), 1);
+    assert_eq!(queued_deliveries(&world).len(), 1);
 }
 
 #[test]
-fn a_target_fails_since_its_first_failure_until_it_takes_a_delivery() {
+fn target_is_failing_from_first_failure_until_success() {
     let mut world = world(UNREVIEWED);
     world.put("bob", "1").expect("a write");
     world.put("bob", "2").expect("a write");
     assert_eq!(health(&world).state(), TargetState::Untried);
-    let deliveries = waiting(&world);
+    let deliveries = queued_deliveries(&world);
     record(&mut world, &deliveries[0], DOWN);
     let first = health(&world);
     assert_eq!(
@@ -113,15 +116,15 @@ fn a_target_fails_since_its_first_failure_until_it_takes_a_delivery() {
     let second = health(&world);
     assert_eq!((second.state(), second.failures_in_a_row), (TargetState::Gone, 2));
     assert_eq!(second.failing_since, first.failing_since);
-    let again = waiting(&world);
-    record(&mut world, &again[0], TAKEN);
+    let again = queued_deliveries(&world);
+    record(&mut world, &again[0], DELIVERED);
     let third = health(&world);
     assert_eq!((third.state(), third.failures_in_a_row), (TargetState::Healthy, 0));
     assert_eq!(third.failing_since, None);
 }
 
 #[test]
-fn a_target_with_too_much_waiting_is_told_no_more_until_there_is_room() {
+fn full_queue_drops_deliveries_until_slot_frees() {
     let mut world = world(UNREVIEWED);
     world.put("bob", "1").expect("a write");
     let full = TargetHealth {
@@ -132,22 +135,22 @@ fn a_target_with_too_much_waiting_is_told_no_more_until_there_is_room() {
     world.put("bob", "2").expect("a publish does not depend on webhooks");
     let now = health(&world);
     assert_eq!((now.waiting, now.dead), (TargetHealth::MAX_WAITING, 1));
-    let deliveries = waiting(&world);
+    let deliveries = queued_deliveries(&world);
     assert_eq!(deliveries.len(), 1, "the one from before");
 
-    record(&mut world, &deliveries[0], TAKEN);
+    record(&mut world, &deliveries[0], DELIVERED);
     world.put("bob", "3").expect("a write");
     assert_eq!(
-        (health(&world).waiting, waiting(&world).len()),
+        (health(&world).waiting, queued_deliveries(&world).len()),
         (TargetHealth::MAX_WAITING, 1)
     );
 }
 
 #[test]
-fn rotation_is_noted_once_a_version_by_nobody_and_told() {
+fn rotation_is_audited_and_notified_once_per_version() {
     let mut world = world(UNREVIEWED);
     world.put("bob", "1").expect("a write");
-    assert_eq!(world.apply(note(1)), Ok(Outcome::RotationNoted));
+    assert_eq!(world.apply(note_rotation(1)), Ok(Outcome::RotationNoted));
     assert_eq!(world.last_events(), [AuditAction::RotationDue]);
     let event = world.state.audit().last().expect("an event");
     assert_eq!(event.actor.principal, Principal::nodes());
@@ -156,29 +159,32 @@ fn rotation_is_noted_once_a_version_by_nobody_and_told() {
     assert_eq!((change.previous_version, change.new_version), (Some(1), Some(1)));
     assert_eq!(
         change.new_digest,
-        world.live("/payments", "rate").and_then(|live| live.digest)
+        world.live_version("/payments", "rate").and_then(|live| live.digest)
     );
-    let told: Vec<_> = waiting(&world).iter().map(|delivery| delivery.event).collect();
-    assert_eq!(told, [WebhookEvent::Published, WebhookEvent::RotationDue]);
+    let notified: Vec<_> = queued_deliveries(&world)
+        .iter()
+        .map(|delivery| delivery.event)
+        .collect();
+    assert_eq!(notified, [WebhookEvent::Published, WebhookEvent::RotationDue]);
 
-    assert_eq!(world.propose(note(1)).changes, [], "a repeat");
+    assert_eq!(world.propose(note_rotation(1)).changes, [], "a repeat");
     world.put("bob", "2").expect("a write");
-    assert_eq!(world.propose(note(1)).changes, [], "it is not live any more");
-    assert_eq!(world.propose(note(3)).changes, [], "there is no such version");
-    assert_eq!(world.apply(note(2)), Ok(Outcome::RotationNoted));
+    assert_eq!(world.propose(note_rotation(1)).changes, [], "it is not live any more");
+    assert_eq!(world.propose(note_rotation(3)).changes, [], "there is no such version");
+    assert_eq!(world.apply(note_rotation(2)), Ok(Outcome::RotationNoted));
     assert_eq!(
         world.last_events(),
         [AuditAction::RotationDue],
         "the new version is due in its turn"
     );
-    let live = world.live("/payments", "rate").expect("it is live");
+    let live = world.live_version("/payments", "rate").expect("it is live");
     assert_eq!(live.number, 2, "a note makes no version");
 }
 
 #[test]
-fn rotation_of_what_is_not_there_is_no_news() {
+fn rotation_of_missing_key_changes_nothing() {
     let mut world = world(UNREVIEWED);
-    assert_eq!(world.propose(note(1)).changes, [], "no such key");
+    assert_eq!(world.propose(note_rotation(1)).changes, [], "no such key");
     let nowhere = Command::NoteRotation(NoteRotation {
         namespace: path("/nowhere"),
         key: key("rate"),

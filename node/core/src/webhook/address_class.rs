@@ -31,21 +31,21 @@ impl FromStr for Network {
     type Err = NotANetwork;
 
     fn from_str(text: &str) -> Result<Self, NotANetwork> {
-        let refused = || NotANetwork(text.chars().take(64).collect());
-        let (address, prefix) = text.split_once('/').ok_or_else(refused)?;
+        let invalid = || NotANetwork(text.chars().take(64).collect());
+        let (address, prefix) = text.split_once('/').ok_or_else(invalid)?;
         // Not the parser of `IpNet`, which takes leading zeros in an address.
-        let address: IpAddr = address.parse().map_err(|_| refused())?;
+        let address: IpAddr = address.parse().map_err(|_| invalid())?;
         // As Kubernetes reads them: no sign, no leading zero, and an IPv4 network in its own form, in which it is compared.
         if prefix.starts_with(['+', '0']) && prefix != "0"
             || matches!(address, IpAddr::V6(v6) if v6.to_ipv4_mapped().is_some())
         {
-            return Err(refused());
+            return Err(invalid());
         }
-        let prefix: u8 = prefix.parse().map_err(|_| refused())?;
-        let network = IpNet::new(address, prefix).map_err(|_| refused())?;
+        let prefix: u8 = prefix.parse().map_err(|_| invalid())?;
+        let network = IpNet::new(address, prefix).map_err(|_| invalid())?;
         (network == network.trunc())
             .then_some(Self(network))
-            .ok_or_else(refused)
+            .ok_or_else(invalid)
     }
 }
 
@@ -57,7 +57,7 @@ impl fmt::Display for Network {
 
 /// What an address is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reach {
+pub enum AddressClass {
     /// Anywhere on the Internet.
     Public,
     /// Inside somebody's network; only where it was opened.
@@ -79,42 +79,42 @@ const fn v6(high: u64, low: u64, prefix: u8) -> Network {
 }
 
 /// The first row that contains an address says what it is; an IPv4 address in no row is public.
-const V4: [(Network, Reach); 20] = [
-    (v4(0, 0, 0, 0, 8), Reach::Never), // "this network"; 0.0.0.0 connects to loopback
-    (v4(127, 0, 0, 0, 8), Reach::Loopback),
-    (v4(169, 254, 0, 0, 16), Reach::Never), // link-local, and the metadata service of most clouds
-    (v4(100, 100, 100, 200, 32), Reach::Never), // metadata service of Alibaba Cloud
-    (v4(168, 63, 129, 16, 32), Reach::Never), // platform service of Azure, on a public address
-    (v4(10, 0, 0, 0, 8), Reach::Internal),
-    (v4(172, 16, 0, 0, 12), Reach::Internal),
-    (v4(192, 168, 0, 0, 16), Reach::Internal),
-    (v4(100, 64, 0, 0, 10), Reach::Internal), // carrier-grade NAT; some clusters use it for pods
-    (v4(198, 18, 0, 0, 15), Reach::Internal), // benchmarks
-    (v4(192, 0, 2, 0, 24), Reach::Internal),  // documentation
-    (v4(198, 51, 100, 0, 24), Reach::Internal), // documentation
-    (v4(203, 0, 113, 0, 24), Reach::Internal), // documentation
-    (v4(192, 0, 0, 0, 24), Reach::Never),     // IETF protocol assignments, and the metadata service of Oracle Cloud
-    (v4(192, 88, 99, 0, 24), Reach::Never),   // relays to 6to4
-    (v4(192, 31, 196, 0, 24), Reach::Never),  // AS112
-    (v4(192, 52, 193, 0, 24), Reach::Never),  // AMT
-    (v4(192, 175, 48, 0, 24), Reach::Never),  // AS112
-    (v4(224, 0, 0, 0, 4), Reach::Never),      // multicast
-    (v4(240, 0, 0, 0, 4), Reach::Never),      // reserved, broadcast
+const IPV4_RANGES: [(Network, AddressClass); 20] = [
+    (v4(0, 0, 0, 0, 8), AddressClass::Never), // "this network"; 0.0.0.0 connects to loopback
+    (v4(127, 0, 0, 0, 8), AddressClass::Loopback),
+    (v4(169, 254, 0, 0, 16), AddressClass::Never), // link-local, and the metadata service of most clouds
+    (v4(100, 100, 100, 200, 32), AddressClass::Never), // metadata service of Alibaba Cloud
+    (v4(168, 63, 129, 16, 32), AddressClass::Never), // platform service of Azure, on a public address
+    (v4(10, 0, 0, 0, 8), AddressClass::Internal),
+    (v4(172, 16, 0, 0, 12), AddressClass::Internal),
+    (v4(192, 168, 0, 0, 16), AddressClass::Internal),
+    (v4(100, 64, 0, 0, 10), AddressClass::Internal), // carrier-grade NAT; some clusters use it for pods
+    (v4(198, 18, 0, 0, 15), AddressClass::Internal), // benchmarks
+    (v4(192, 0, 2, 0, 24), AddressClass::Internal),  // documentation
+    (v4(198, 51, 100, 0, 24), AddressClass::Internal), // documentation
+    (v4(203, 0, 113, 0, 24), AddressClass::Internal), // documentation
+    (v4(192, 0, 0, 0, 24), AddressClass::Never), // IETF protocol assignments, and the metadata service of Oracle Cloud
+    (v4(192, 88, 99, 0, 24), AddressClass::Never), // relays to 6to4
+    (v4(192, 31, 196, 0, 24), AddressClass::Never), // AS112
+    (v4(192, 52, 193, 0, 24), AddressClass::Never), // AMT
+    (v4(192, 175, 48, 0, 24), AddressClass::Never), // AS112
+    (v4(224, 0, 0, 0, 4), AddressClass::Never),  // multicast
+    (v4(240, 0, 0, 0, 4), AddressClass::Never),  // reserved, broadcast
 ];
 
 /// As [`V4`]; an IPv6 address in no row is not in use and never connected to.
-const V6: [(Network, Reach); 11] = [
-    (v6(0, 0x1, 128), Reach::Loopback),
-    (v6(0xfd00_0ec2_0000_0000, 0x254, 128), Reach::Never), // metadata service of AWS
-    (v6(0xfd20_00ce_0000_0000, 0x254, 128), Reach::Never), // metadata service of Google Cloud
-    (v6(0xfc00_0000_0000_0000, 0, 7), Reach::Internal),    // unique local
-    (v6(0x2001_0db8_0000_0000, 0, 32), Reach::Internal),   // documentation
-    (v6(0x3fff_0000_0000_0000, 0, 20), Reach::Internal),   // documentation
-    (v6(0x2001_0000_0000_0000, 0, 23), Reach::Never),      // protocol assignments, Teredo, ORCHID
-    (v6(0x2620_004f_8000_0000, 0, 48), Reach::Never),      // AS112
-    (v6(0xfe80_0000_0000_0000, 0, 10), Reach::Never),      // link-local
-    (v6(0xff00_0000_0000_0000, 0, 8), Reach::Never),       // multicast
-    (v6(0x2000_0000_0000_0000, 0, 3), Reach::Public),      // everything that is assigned
+const IPV6_RANGES: [(Network, AddressClass); 11] = [
+    (v6(0, 0x1, 128), AddressClass::Loopback),
+    (v6(0xfd00_0ec2_0000_0000, 0x254, 128), AddressClass::Never), // metadata service of AWS
+    (v6(0xfd20_00ce_0000_0000, 0x254, 128), AddressClass::Never), // metadata service of Google Cloud
+    (v6(0xfc00_0000_0000_0000, 0, 7), AddressClass::Internal),    // unique local
+    (v6(0x2001_0db8_0000_0000, 0, 32), AddressClass::Internal),   // documentation
+    (v6(0x3fff_0000_0000_0000, 0, 20), AddressClass::Internal),   // documentation
+    (v6(0x2001_0000_0000_0000, 0, 23), AddressClass::Never),      // protocol assignments, Teredo, ORCHID
+    (v6(0x2620_004f_8000_0000, 0, 48), AddressClass::Never),      // AS112
+    (v6(0xfe80_0000_0000_0000, 0, 10), AddressClass::Never),      // link-local
+    (v6(0xff00_0000_0000_0000, 0, 8), AddressClass::Never),       // multicast
+    (v6(0x2000_0000_0000_0000, 0, 3), AddressClass::Public),      // everything that is assigned
 ];
 
 const MAPPED: Network = v6(0, 0xffff_0000_0000, 96);
@@ -123,24 +123,24 @@ const SIX_TO_FOUR: Network = v6(0x2002_0000_0000_0000, 0, 16);
 
 /// What `address` is for. One that carries an IPv4 address (mapped, NAT64, 6to4) is what that one is; it is returned in
 /// place of the carrier, so that allow-lists name it in one form.
-pub fn classify(address: IpAddr) -> (IpAddr, Reach) {
-    let carried = match address {
+pub fn classify(address: IpAddr) -> (IpAddr, AddressClass) {
+    let embedded = match address {
         IpAddr::V4(address) => Some(address),
-        IpAddr::V6(carrier) if MAPPED.contains(address) || NAT64.contains(address) => Some(bits_of(carrier, 0)),
-        IpAddr::V6(carrier) if SIX_TO_FOUR.contains(address) => Some(bits_of(carrier, 80)),
+        IpAddr::V6(ipv6) if MAPPED.contains(address) || NAT64.contains(address) => Some(embedded_ipv4(ipv6, 0)),
+        IpAddr::V6(ipv6) if SIX_TO_FOUR.contains(address) => Some(embedded_ipv4(ipv6, 80)),
         IpAddr::V6(_) => None,
     };
-    let (address, table, unlisted): (IpAddr, &[(Network, Reach)], Reach) = match carried {
-        Some(carried) => (IpAddr::V4(carried), &V4, Reach::Public),
-        None => (address, &V6, Reach::Never),
+    let (address, table, unlisted): (IpAddr, &[(Network, AddressClass)], AddressClass) = match embedded {
+        Some(embedded) => (IpAddr::V4(embedded), &IPV4_RANGES, AddressClass::Public),
+        None => (address, &IPV6_RANGES, AddressClass::Never),
     };
     let row = table.iter().find(|(network, _)| network.contains(address));
-    (address, row.map_or(unlisted, |(_, reach)| *reach))
+    (address, row.map_or(unlisted, |(_, class)| *class))
 }
 
 /// The 32 bits of `carrier` that end `from_end` bits before its end.
-fn bits_of(carrier: Ipv6Addr, from_end: u32) -> Ipv4Addr {
-    let [.., a, b, c, d] = (carrier.to_bits() >> from_end).to_be_bytes();
+fn embedded_ipv4(ipv6: Ipv6Addr, from_end: u32) -> Ipv4Addr {
+    let [.., a, b, c, d] = (ipv6.to_bits() >> from_end).to_be_bytes();
     Ipv4Addr::new(a, b, c, d)
 }
 
@@ -157,27 +157,27 @@ mod tests {
     }
 
     #[test]
-    fn addresses_are_what_the_registries_say() {
+    fn addresses_are_classified_as_in_iana_registries() {
         let table = [
             (
-                Reach::Public,
+                AddressClass::Public,
                 "1.1.1.1 8.8.8.8 9.255.255.255 11.0.0.0 100.63.255.255 100.128.0.0 172.15.255.255 \
                  172.32.0.0 192.167.255.255 223.255.255.255 2606:4700::1111 2001:4860:4860::8888 \
                  ::ffff:8.8.8.8 64:ff9b::808:808 2002:808:808::1",
             ),
             (
-                Reach::Internal,
+                AddressClass::Internal,
                 "10.0.0.1 10.255.255.255 172.16.0.1 172.31.255.255 192.168.0.1 100.64.0.1 \
                  100.127.255.255 198.18.0.1 198.19.255.255 192.0.2.1 198.51.100.1 203.0.113.1 \
                  fc00::1 fd12:3456::1 2001:db8::1 3fff::1 ::ffff:10.0.0.1 ::ffff:c0a8:1 \
                  64:ff9b::10.0.0.1 64:ff9b::100.64.0.1 2002:0a00:0001::1 2002:c0a8:101::1",
             ),
             (
-                Reach::Loopback,
+                AddressClass::Loopback,
                 "127.0.0.1 127.255.255.254 ::1 ::ffff:127.0.0.1 64:ff9b::7f00:1 2002:7f00:1::",
             ),
             (
-                Reach::Never,
+                AddressClass::Never,
                 "0.0.0.0 0.1.2.3 169.254.169.254 169.254.0.1 100.100.100.200 168.63.129.16 \
                  192.0.0.192 192.88.99.1 224.0.0.1 239.255.255.255 240.0.0.1 255.255.255.255 :: \
                  ::2 ::10.0.0.1 ::127.0.0.1 ::ffff:169.254.169.254 ::ffff:0.0.0.0 \
@@ -187,15 +187,15 @@ mod tests {
                  e000::1",
             ),
         ];
-        for (reach, texts) in table {
+        for (class, texts) in table {
             for text in texts.split_whitespace() {
-                assert_eq!(classify(address(text)).1, reach, "{text}");
+                assert_eq!(classify(address(text)).1, class, "{text}");
             }
         }
     }
 
     #[test]
-    fn networks_are_read_and_written_alike() {
+    fn networks_round_trip_and_malformed_ones_are_rejected() {
         for text in [
             "0.0.0.0/0",
             "10.0.0.0/8",

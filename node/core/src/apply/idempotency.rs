@@ -1,0 +1,63 @@
+//! Repeats of a call: the first answer again, and nothing twice.
+
+use std::collections::BTreeSet;
+
+use crate::idempotency::IdempotencyRecord;
+use crate::ids::Timestamp;
+use crate::outcome::Rejection;
+use crate::proposal::Proposal;
+use crate::state::{Change, StateView};
+
+use super::StateUpdate;
+use super::context::{ApplyError, ApplyResult, Context};
+
+/// Most ended records that one entry forgets; each entry adds at most one.
+const MAX_PRUNED_RECORDS: usize = 4;
+
+/// The answer to the same call before; none if this is the first.
+pub(crate) fn replay<V: StateView>(
+    context: &Context<'_, V>,
+    proposal: &Proposal,
+) -> ApplyResult<Option<StateUpdate>, V> {
+    let Some(idempotency) = proposal.idempotency else {
+        return Ok(None);
+    };
+    let record = context.view.idempotency(idempotency.key).map_err(ApplyError::Storage)?;
+    match record.filter(|record| context.time <= record.ends_at) {
+        Some(record) if record.fingerprint == idempotency.fingerprint => {
+            Ok(Some(StateUpdate::unchanged(record.outcome)))
+        }
+        Some(_) => Err(Rejection::IdempotencyKeyReused)?,
+        None => Ok(None),
+    }
+}
+
+/// Remembers what came of a call that carries a key, and forgets a few that are too old to be repeated.
+pub(crate) fn record_outcome<V: StateView>(
+    context: &Context<'_, V>,
+    proposal: &Proposal,
+    mut update: StateUpdate,
+) -> ApplyResult<StateUpdate, V> {
+    let Some(idempotency) = proposal.idempotency else {
+        return Ok(update);
+    };
+    let expired = context.view.ended_idempotency(context.time, MAX_PRUNED_RECORDS);
+    let expired = expired.map_err(ApplyError::Storage)?.into_iter();
+    // The earlier record of this key goes in any case: its end would take the new one with it.
+    let earlier = context.view.idempotency(idempotency.key).map_err(ApplyError::Storage)?;
+    let obsolete: BTreeSet<_> = expired
+        .chain(earlier.map(|record| (record.ends_at, record.key)))
+        .collect();
+    let deletions = obsolete
+        .into_iter()
+        .map(|(ends_at, key)| Change::DeleteIdempotency { ends_at, key });
+    update.changes.extend(deletions);
+    update.changes.push(Change::PutIdempotency(Box::new(IdempotencyRecord {
+        key: idempotency.key,
+        fingerprint: idempotency.fingerprint,
+        outcome: update.outcome.clone(),
+        position: context.position,
+        ends_at: Timestamp::from_millis(context.time.as_millis() + IdempotencyRecord::TTL_MS),
+    })));
+    Ok(update)
+}

@@ -1,0 +1,95 @@
+//! What is known of each key: its versions, its draft.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_core::entry::{EntryMeta, Version};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::principal::Principal;
+use confman_core::value::ConfigValue;
+
+/// A namespace and a key of it.
+pub(super) type KeyPath = (String, String);
+
+pub(super) fn key_path(namespace: &NamespacePath, key: &ConfigKey) -> KeyPath {
+    (namespace.to_string(), key.to_string())
+}
+
+/// A value in the making, and the logins that wrote to it.
+pub(super) struct Draft {
+    pub(super) value: ConfigValue,
+    pub(super) contributors: BTreeSet<Principal>,
+}
+
+/// Every key.
+#[derive(Default)]
+pub(super) struct Keys {
+    /// Values in the order of their versions; a deletion is one without.
+    versions: BTreeMap<KeyPath, Vec<Option<ConfigValue>>>,
+    drafts: BTreeMap<KeyPath, Draft>,
+    /// What is said about a key beside its value.
+    meta: BTreeMap<KeyPath, EntryMeta>,
+}
+
+impl Keys {
+    /// Number of the last version, a deletion counted, 0 before the first: what a change is made against.
+    pub(super) fn last_version(&self, location: &KeyPath) -> u64 {
+        self.versions.get(location).map_or(0, |versions| versions.len() as u64)
+    }
+
+    /// What version `number` holds.
+    pub(super) fn value(&self, location: &KeyPath, number: u64) -> Option<ConfigValue> {
+        let at = usize::try_from(number).expect("few versions") - 1;
+        self.versions[location][at].clone()
+    }
+
+    pub(super) fn is_live(&self, location: &KeyPath) -> bool {
+        let last = self.versions.get(location).and_then(|versions| versions.last());
+        last.is_some_and(Option::is_some)
+    }
+
+    /// True if the key is live and no namespace below may have it.
+    pub(super) fn is_final(&self, location: &KeyPath) -> bool {
+        self.is_live(location) && self.meta.get(location).is_some_and(|meta| meta.is_final)
+    }
+
+    /// True if nobody has to agree to saying `meta`.
+    pub(super) fn only_tightens(&self, location: &KeyPath, meta: &EntryMeta) -> bool {
+        let empty = EntryMeta::default();
+        let current = self.meta.get(location).unwrap_or(&empty);
+        (meta.is_final || !current.is_final) && current.pins.iter().all(|pin| meta.pins.contains(pin))
+    }
+
+    pub(super) fn set_meta(&mut self, location: KeyPath, meta: EntryMeta) {
+        let last = self.last_version(&location);
+        assert!(last > 0, "what is described is there, or was");
+        assert!(meta.pins.iter().all(|pin| (1..=last).contains(pin)), "a pin of nothing");
+        self.meta.insert(location, meta);
+    }
+
+    /// The draft, if it is of this value.
+    pub(super) fn draft_of(&self, location: &KeyPath, value: impl Fn(&ConfigValue) -> bool) -> Option<&Draft> {
+        self.drafts.get(location).filter(|draft| value(&draft.value))
+    }
+
+    pub(super) fn put_draft(&mut self, location: KeyPath, value: ConfigValue, by: Principal) {
+        let before = self.drafts.remove(&location);
+        let mut contributors = before.map_or_else(BTreeSet::new, |draft| draft.contributors);
+        contributors.insert(by);
+        self.drafts.insert(location, Draft { value, contributors });
+    }
+
+    pub(super) fn delete_draft(&mut self, location: &KeyPath) {
+        assert!(self.drafts.remove(location).is_some(), "there was a draft");
+    }
+
+    /// What has become a version is no draft any more.
+    pub(super) fn add_version(&mut self, version: &Version) {
+        let location = key_path(&version.namespace, &version.key);
+        assert_eq!(version.number, self.last_version(&location) + 1, "no number twice");
+        let is_published = |value: &ConfigValue| Some(value) == version.value.as_ref();
+        if self.draft_of(&location, is_published).is_some() {
+            self.drafts.remove(&location);
+        }
+        self.versions.entry(location).or_default().push(version.value.clone());
+    }
+}
