@@ -37,15 +37,15 @@ use crate::workflow::{HistoryRetention, Workflow};
     category = "confman",
     validation = Rule::new("self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 50")
         .message("metadata.name: a cluster's Services and pods are named after it, so it must be a DNS label that begins with a letter, of at most 50 characters"),
-    validation = fixed("adoptClusterId")
+    validation = immutable_after_bootstrap("adoptClusterId")
         .message("spec.adoptClusterId is immutable after bootstrap"),
-    validation = fixed("defaults")
+    validation = immutable_after_bootstrap("defaults")
         .message("spec.defaults is immutable after bootstrap; change the settings of / instead"),
-    validation = fixed("restoreFrom")
+    validation = immutable_after_bootstrap("restoreFrom")
         .message("spec.restoreFrom is immutable after bootstrap"),
-    validation = from_bootstrap_on("quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0")
+    validation = after_bootstrap("quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0")
         .message("spec.storage.size: volumes cannot shrink"),
-    validation = fixed("storage.storageClassName")
+    validation = immutable_after_bootstrap("storage.storageClassName")
         .message("spec.storage.storageClassName is immutable after bootstrap: back the cluster up, and restore it into a new one"),
     printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].status"}"#,
     printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason"}"#,
@@ -191,13 +191,13 @@ fn three() -> i32 {
 }
 
 /// The field of the spec cannot be changed from bootstrap on.
-fn fixed(field: &str) -> Rule {
+fn immutable_after_bootstrap(field: &str) -> Rule {
     let (new, old) = (format!("self.spec.{field}"), format!("oldSelf.spec.{field}"));
-    from_bootstrap_on(&format!("has({new}) == has({old}) && (!has({new}) || {new} == {old})"))
+    after_bootstrap(&format!("has({new}) == has({old}) && (!has({new}) || {new} == {old})"))
 }
 
 /// Until a cluster is bootstrapped, every mistake in its spec can be corrected.
-fn from_bootstrap_on(rule: &str) -> Rule {
+fn after_bootstrap(rule: &str) -> Rule {
     Rule::new(format!(
         "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || {rule}"
     ))

@@ -2,6 +2,9 @@
 //!
 //! The templates of `charts/confman-crds` are made from them: [`manifest::all`].
 
+#[doc(hidden)]
+#[rustfmt::skip]
+mod compat;
 mod affinity;
 mod backup;
 mod cluster;
@@ -24,6 +27,7 @@ mod validation;
 mod webhook;
 mod workflow;
 
+pub use self::compat::root::*;
 pub use affinity::{
     Affinity, LabelRequirement, LabelSelector, NodeAffinity, NodeRequirement, NodeSelector, NodeTerm, PodAffinity,
     PodTerm, PreferredNode, PreferredPods,
@@ -76,7 +80,7 @@ pub const RESUBMIT: &str = "confman.io/resubmit";
 pub const PROJECTION: &str = "confman.io/projection";
 
 /// Annotation of a projection: name of the `ConfigNamespace` that it is of.
-pub const PROJECTION_OF: &str = "confman.io/config-namespace";
+pub const PROJECTION_OWNER: &str = "confman.io/config-namespace";
 
 /// Annotation of a projection: digest of its files.
 pub const PROJECTION_DIGEST: &str = "confman.io/digest";
@@ -97,4 +101,4 @@ pub const ROLLOUT_RETRY: &str = "confman.io/retry-rollout";
 pub const DELIVERED: &str = "Delivered";
 
 /// Written as that annotation it asks admission for a fresh stamp, in the name of whoever writes it.
-pub const STAMP_AGAIN: &str = "again";
+pub const RESTAMP_VALUE: &str = "again";

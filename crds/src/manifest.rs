@@ -4,6 +4,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::CustomResourceExt as _;
 use serde_json::{Value, json};
 
+pub use crate::compat::manifest::*;
 use crate::{ConfigNamespace, ConfigSet, ConfmanCluster, ConfmanLogin, PublishRequest};
 
 /// One committed file.
@@ -33,11 +34,11 @@ pub enum ManifestError {
 pub fn all() -> Result<Vec<Manifest>, ManifestError> {
     let mut publish_request = serde_json::to_value(PublishRequest::crd())?;
     add_root_rules(&mut publish_request)?;
-    begin_with_reviews(&mut publish_request)?;
+    add_default_status(&mut publish_request)?;
     let mut namespace = serde_json::to_value(ConfigNamespace::crd())?;
-    begin_with_reviews(&mut namespace)?;
+    add_default_status(&mut namespace)?;
     let mut cluster = serde_json::to_value(ConfmanCluster::crd())?;
-    begin_with_reviews(&mut cluster)?;
+    add_default_status(&mut cluster)?;
     [
         ("confmancluster.yaml", cluster),
         ("confignamespace.yaml", namespace),
@@ -46,12 +47,12 @@ pub fn all() -> Result<Vec<Manifest>, ManifestError> {
         ("configset.yaml", serde_json::to_value(ConfigSet::crd())?),
     ]
     .into_iter()
-    .map(|(file, mut definition)| {
+    .map(|(file, mut crd)| {
         // Where Helm removed a definition, every object of its kind would go with it.
-        definition["metadata"]["annotations"]["helm.sh/resource-policy"] = json!("keep");
+        crd["metadata"]["annotations"]["helm.sh/resource-policy"] = json!("keep");
         let yaml = format!(
             "# Made from the types in crds/src by `make generate`.\n{}",
-            serde_yaml::to_string(&definition)?
+            serde_yaml::to_string(&crd)?
         );
         Ok(Manifest { file, yaml })
     })
@@ -59,7 +60,7 @@ pub fn all() -> Result<Vec<Manifest>, ManifestError> {
 }
 
 /// The definitions as objects.
-pub fn definitions() -> Result<Vec<CustomResourceDefinition>, ManifestError> {
+pub fn crds() -> Result<Vec<CustomResourceDefinition>, ManifestError> {
     all()?
         .iter()
         .map(|manifest| Ok(serde_yaml::from_str(&manifest.yaml)?))
@@ -67,8 +68,8 @@ pub fn definitions() -> Result<Vec<CustomResourceDefinition>, ManifestError> {
 }
 
 /// Rules about spec and status together can only stand at the root, and so can one about losing the whole status.
-fn add_root_rules(definition: &mut Value) -> Result<(), ManifestError> {
-    let root = definition
+fn add_root_rules(crd: &mut Value) -> Result<(), ManifestError> {
+    let root = crd
         .pointer_mut("/spec/versions/0/schema/openAPIV3Schema")
         .ok_or(ManifestError::Missing("schema"))?;
     root["x-kubernetes-validations"] = json!([
@@ -96,8 +97,8 @@ fn add_root_rules(definition: &mut Value) -> Result<(), ManifestError> {
 }
 
 /// A list to append to must always be there, and `null` instead of a status means the default, not nothing.
-fn begin_with_reviews(definition: &mut Value) -> Result<(), ManifestError> {
-    let status = definition
+fn add_default_status(crd: &mut Value) -> Result<(), ManifestError> {
+    let status = crd
         .pointer_mut("/spec/versions/0/schema/openAPIV3Schema/properties/status")
         .and_then(Value::as_object_mut)
         .ok_or(ManifestError::Missing("status"))?;

@@ -134,7 +134,7 @@ pub struct PublishRequestSpec {
 
 impl PublishRequestSpec {
     /// A change set without a reason.
-    pub fn of_changes(namespace_ref: NamespaceRef, changes: Vec<KeyChange>) -> Self {
+    pub fn from_changes(namespace_ref: NamespaceRef, changes: Vec<KeyChange>) -> Self {
         Self {
             namespace_ref,
             key: String::new(),
@@ -161,8 +161,9 @@ impl PublishRequestSpec {
 
     /// Its keys, whichever form it has.
     pub fn keys(&self) -> impl Iterator<Item = &str> {
-        let own = Some(self.key.as_str()).filter(|key| !key.is_empty());
-        own.into_iter()
+        let single = Some(self.key.as_str()).filter(|key| !key.is_empty());
+        single
+            .into_iter()
             .chain(self.changes.iter().map(|change| change.key.as_str()))
     }
 }

@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_a_number_and_a_unit() {
+    fn ttl_parses_number_and_unit() {
         let seconds = |text: &str| {
             let requests = Requests {
                 ttl_after_finished: Some(text.to_owned()),

@@ -21,9 +21,9 @@ fn json_path(path: &str) -> String {
     let path = path.replace("schema.reference", "schema.ref");
     let mut words = path.split('_');
     let mut renamed = words.next().unwrap_or_default().to_owned();
-    for mut letters in words.map(str::chars) {
-        renamed.extend(letters.next().map(|first| first.to_ascii_uppercase()));
-        renamed.extend(letters);
+    for mut chars in words.map(str::chars) {
+        renamed.extend(chars.next().map(|first| first.to_ascii_uppercase()));
+        renamed.extend(chars);
     }
     renamed
 }
@@ -31,9 +31,9 @@ fn json_path(path: &str) -> String {
 /// Admission puts the name into a request path before the API server has checked its pattern.
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature of a garde rule")]
 pub(crate) fn object_name(name: &str, (): &()) -> garde::Result {
-    let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
-    let is_allowed = |letter: char| is_plain(letter) || matches!(letter, '-' | '.');
-    if name.starts_with(is_plain) && name.ends_with(is_plain) && name.chars().all(is_allowed) {
+    let is_alphanumeric = |character: char| character.is_ascii_lowercase() || character.is_ascii_digit();
+    let is_allowed = |character: char| is_alphanumeric(character) || matches!(character, '-' | '.');
+    if name.starts_with(is_alphanumeric) && name.ends_with(is_alphanumeric) && name.chars().all(is_allowed) {
         return Ok(());
     }
     let name: String = name.chars().take(64).collect();
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_name_fields_as_the_manifest_does() {
+    fn errors_use_manifest_field_paths() {
         for (field, value, path) in [
             (
                 "historyRetention",
@@ -105,22 +105,22 @@ mod tests {
     }
 
     #[test]
-    fn a_reason_is_limited_in_bytes_and_other_texts_in_characters() {
+    fn reason_limit_counts_bytes_others_count_chars() {
         let request = |reason: String, name: String| {
             check::<PublishRequestSpec>(json!({"namespaceRef": {"name": "a"}, "key": "k", "operation": "Delete",
                 "reason": reason, "onBehalfOf": [name]}))
         };
         assert_eq!(request("ä".repeat(1024), "ä".repeat(256)), Ok(()));
-        let refused = request("ä".repeat(1025), "ada".to_owned());
+        let rejected = request("ä".repeat(1025), "ada".to_owned());
         assert_eq!(
-            refused,
+            rejected,
             Err("spec.reason: it has 2050 bytes, the limit is 2048".to_owned())
         );
         assert!(request(String::new(), "ä".repeat(257)).is_err());
     }
 
     #[test]
-    fn a_cluster_may_omit_its_image() {
+    fn cluster_spec_without_image_is_valid() {
         assert_eq!(check::<ConfmanClusterSpec>(json!({"rootAdmins": ["user:ada"]})), Ok(()));
     }
 }

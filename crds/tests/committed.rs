@@ -34,7 +34,7 @@ fn assert_committed(file: &str, generated: &str) {
 }
 
 #[test]
-fn committed_definitions_are_those_of_the_types() {
+fn committed_crds_match_types() {
     for manifest in confman_crds::manifest::all().expect("the types make YAML") {
         let file = format!("charts/confman-crds/templates/{}", manifest.file);
         assert_committed(&file, &manifest.yaml);
@@ -42,15 +42,15 @@ fn committed_definitions_are_those_of_the_types() {
 }
 
 #[test]
-fn the_committed_reference_describes_every_field() -> std::fmt::Result {
+fn committed_reference_describes_every_field() -> std::fmt::Result {
     let (mut contents, mut sections) = (Vec::new(), String::new());
-    for definition in confman_crds::manifest::definitions().expect("the types make CRDs") {
-        let kind = &definition.spec.names.kind;
-        let version = serde_json::to_value(&definition.spec.versions[0]).expect("a version is JSON");
+    for crd in confman_crds::manifest::crds().expect("the types make CRDs") {
+        let kind = &crd.spec.names.kind;
+        let version = serde_json::to_value(&crd.spec.versions[0]).expect("a version is JSON");
         let schema = &version["schema"]["openAPIV3Schema"];
         contents.push(format!("[{kind}](#{})", kind.to_lowercase()));
         write!(sections, "\n## {kind}\n\n{}", text(&schema["description"]))?;
-        for name in definition.spec.names.short_names.iter().flatten() {
+        for name in crd.spec.names.short_names.iter().flatten() {
             write!(sections, " Short name: `{name}`.")?;
         }
         sections.push('\n');
@@ -79,14 +79,14 @@ fn write_fields(page: &mut String, prefix: &str, object: &Value) -> std::fmt::Re
             default.trim_end_matches('.')
         };
         // A default that the API server fills in must be the documented one.
-        let applied = match &field["default"] {
+        let server_default = match &field["default"] {
             Value::String(text) => text.clone(),
             scalar @ (Value::Bool(_) | Value::Number(_)) => scalar.to_string(),
             Value::Null | Value::Array(_) | Value::Object(_) => String::new(),
         };
         assert!(
-            default.contains(&applied),
-            "{path} must end with \"Default: {applied}.\""
+            default.contains(&server_default),
+            "{path} must end with \"Default: {server_default}.\""
         );
         // An optional enum gets the description of its type, not that of the field.
         let is_optional_enum = field["enum"].is_array() && field["nullable"] == true;
@@ -94,10 +94,10 @@ fn write_fields(page: &mut String, prefix: &str, object: &Value) -> std::fmt::Re
             !is_optional_enum || !default.is_empty(),
             "{path} must state its default"
         );
-        let copied = KUBERNETES_TYPES.iter().find(|(field, _)| field == name);
-        let kind = copied.map_or_else(|| type_of(field), |(_, kind)| (*kind).to_owned());
+        let kubernetes_type = KUBERNETES_TYPES.iter().find(|(field, _)| field == name);
+        let kind = kubernetes_type.map_or_else(|| describe_type(field), |(_, kind)| (*kind).to_owned());
         writeln!(page, "| `{path}` | {kind} | {default} | {description} |")?;
-        if copied.is_none() {
+        if kubernetes_type.is_none() {
             write_fields(page, &format!("{path}."), field)?;
             write_fields(page, &format!("{path}[]."), &field["items"])?;
         }
@@ -105,7 +105,7 @@ fn write_fields(page: &mut String, prefix: &str, object: &Value) -> std::fmt::Re
     Ok(())
 }
 
-fn type_of(field: &Value) -> String {
+fn describe_type(field: &Value) -> String {
     if let Some(values) = field["enum"].as_array() {
         let values = values.iter().filter_map(Value::as_str);
         return values.map(|value| format!("`{value}`")).collect::<Vec<_>>().join(", ");
@@ -113,8 +113,8 @@ fn type_of(field: &Value) -> String {
     let members = &field["additionalProperties"];
     let (minimum, maximum) = (field["minimum"].as_f64(), field["maximum"].as_f64());
     match (text(&field["type"]), minimum, maximum) {
-        ("array", ..) => format!("list of {}", type_of(&field["items"])),
-        ("object", ..) if members.is_object() => format!("map of {}", type_of(members)),
+        ("array", ..) => format!("list of {}", describe_type(&field["items"])),
+        ("object", ..) if members.is_object() => format!("map of {}", describe_type(members)),
         ("", ..) if field["x-kubernetes-int-or-string"] == true => "quantity".to_owned(),
         ("", ..) => "any".to_owned(),
         (kind, Some(minimum), Some(maximum)) => format!("{kind}, {minimum} to {maximum}"),

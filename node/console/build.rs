@@ -13,7 +13,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=dist");
     let out = PathBuf::from(env::var("OUT_DIR")?);
     let mut files = Vec::new();
-    collect(Path::new("dist"), &mut files)?;
+    collect_files(Path::new("dist"), &mut files)?;
     files.sort();
     let mut table = String::from("&[\n");
     for (number, file) in files.iter().enumerate() {
@@ -31,11 +31,11 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(fs::write(out.join("files.rs"), table + "]")?)
 }
 
-fn collect(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
+fn collect_files(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
     for entry in fs::read_dir(directory)? {
         let path = entry?.path();
         if path.is_dir() {
-            collect(&path, files)?;
+            collect_files(&path, files)?;
         } else {
             files.push(path);
         }

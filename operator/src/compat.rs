@@ -56,7 +56,7 @@ pub mod governance {
         object: (&str, Option<i64>),
         reviews: &[confman_crds::Review],
         pending: &confman_api::projection::PendingGovernance,
-        to: (&confman_api::client::CourierClient, &crate::answers::Answers),
+        to: (&confman_api::client::OperatorClient, &crate::answers::Answers),
     ) -> Result<Vec<confman_crds::RefusedReview>, crate::error::Error> {
         relay_reviews(object, reviews, pending, to, None).await
     }

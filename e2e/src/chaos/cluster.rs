@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::internal::{MemberRole, NodeStatus};
 
 use super::network::{Network, address};
@@ -54,7 +54,7 @@ pub struct Cluster {
 
 struct Node {
     addresses: Addresses,
-    courier: CourierClient,
+    courier: OperatorClient,
     // Ends before its volume is unmounted.
     process: Option<Process>,
     volume: Volume,
@@ -124,7 +124,7 @@ impl Cluster {
     }
 
     /// Couriers for one node each.
-    pub fn couriers(&self) -> Vec<CourierClient> {
+    pub fn couriers(&self) -> Vec<OperatorClient> {
         self.nodes.iter().map(|node| node.courier.clone()).collect()
     }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::internal::MemberRole;
 use tokio::task::JoinSet;
 
@@ -45,7 +45,7 @@ impl Monitor {
     }
 }
 
-async fn ask(courier: CourierClient, terms: Arc<Mutex<BTreeSet<u64>>>) {
+async fn ask(courier: OperatorClient, terms: Arc<Mutex<BTreeSet<u64>>>) {
     loop {
         if let Ok(status) = courier.status().await
             && status.role == MemberRole::Leader

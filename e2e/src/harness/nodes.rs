@@ -7,8 +7,8 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use confman_api::client::CourierClient;
-use confman_api::internal::{Identity, Initialise, MemberRole};
+use confman_api::client::OperatorClient;
+use confman_api::internal::{Identity, InitialiseRequest, MemberRole};
 
 use self::foundation::SERVICE_ACCOUNTS;
 pub(crate) use self::foundation::{Addresses, Foundation};
@@ -168,8 +168,8 @@ pub(crate) async fn is_ready(http: &str) -> anyhow::Result<()> {
 
 /// Tells the nodes who they are, and waits until one of them leads; ends early where `expect_running` fails.
 pub(crate) async fn bootstrap(
-    courier: &CourierClient,
-    initialise: &Initialise,
+    courier: &OperatorClient,
+    initialise: &InitialiseRequest,
     mut expect_running: impl FnMut() -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let deadline = Instant::now() + START_TIMEOUT;

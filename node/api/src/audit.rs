@@ -70,7 +70,7 @@ pub struct AuditEnd {
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-enum Marked {
+enum TaggedLine {
     Begin(AuditBegin),
     Hidden(AuditStub),
     End(AuditEnd),
@@ -78,7 +78,7 @@ enum Marked {
 
 /// Which marker a line has; its other members do not matter yet.
 #[derive(Deserialize)]
-struct Marker<'a> {
+struct LineTags<'a> {
     #[serde(borrow)]
     begin: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -93,18 +93,18 @@ impl AuditLine {
     /// # Errors
     /// If it is none of the four, has members that this version does not know, or a member twice.
     pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
-        let Marker { begin, hidden, end } = serde_json::from_str(text)?;
+        let LineTags { begin, hidden, end } = serde_json::from_str(text)?;
         if begin.is_none() && hidden.is_none() && end.is_none() {
             return serde_json::from_str(text).map(|event| Self::Event(Box::new(event)));
         }
         match serde_json::from_str(text)? {
-            Marked::Begin(begin) if begin.format == AuditBegin::FORMAT => Ok(Self::Begin(begin)),
-            Marked::Begin(AuditBegin { format, .. }) => Err(serde_json::Error::custom(format!(
+            TaggedLine::Begin(begin) if begin.format == AuditBegin::FORMAT => Ok(Self::Begin(begin)),
+            TaggedLine::Begin(AuditBegin { format, .. }) => Err(serde_json::Error::custom(format!(
                 "format {format} is not {}, the one that this version reads",
                 AuditBegin::FORMAT
             ))),
-            Marked::Hidden(stub) => Ok(Self::Hidden(stub)),
-            Marked::End(end) => Ok(Self::End(end)),
+            TaggedLine::Hidden(stub) => Ok(Self::Hidden(stub)),
+            TaggedLine::End(end) => Ok(Self::End(end)),
         }
     }
 
@@ -115,9 +115,9 @@ impl AuditLine {
     pub fn write(self, out: &mut Vec<u8>) -> Result<(), serde_json::Error> {
         match self {
             Self::Event(event) => serde_json::to_writer(&mut *out, &event)?,
-            Self::Begin(begin) => serde_json::to_writer(&mut *out, &Marked::Begin(begin))?,
-            Self::Hidden(stub) => serde_json::to_writer(&mut *out, &Marked::Hidden(stub))?,
-            Self::End(end) => serde_json::to_writer(&mut *out, &Marked::End(end))?,
+            Self::Begin(begin) => serde_json::to_writer(&mut *out, &TaggedLine::Begin(begin))?,
+            Self::Hidden(stub) => serde_json::to_writer(&mut *out, &TaggedLine::Hidden(stub))?,
+            Self::End(end) => serde_json::to_writer(&mut *out, &TaggedLine::End(end))?,
         }
         out.push(b'\n');
         Ok(())

@@ -117,7 +117,7 @@ pub struct KeyChangeBody {
 
 impl KeyChangeBody {
     /// Puts `value`, or deletes the key if there is none.
-    pub fn of(key: ConfigKey, value: Option<&ConfigValue>) -> Self {
+    pub fn put_or_delete(key: ConfigKey, value: Option<&ConfigValue>) -> Self {
         let string_of = |kind| {
             let value = value.filter(|value| value.value_type() == kind)?;
             value.json_string().map(String::from)

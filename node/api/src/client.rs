@@ -2,11 +2,11 @@
 
 mod audit;
 mod cluster;
-mod courier;
 mod events;
-mod govern;
+mod governance;
 mod keys;
 mod login;
+mod operator;
 mod projection;
 mod public;
 mod query;
@@ -24,15 +24,16 @@ pub use confman_core::proposal::Precondition;
 
 use crate::problem::Problem;
 
+pub use crate::compat::client::*;
 pub use audit::{AuditExport, AuditOrder, AuditQuery};
-pub use courier::{CourierClient, CourierOptions};
 pub use login::{Login, LoginKey, LoginProvider, Session};
-pub use public::{Client, ClientOptions, Credential, Governed};
-pub use read::{KeyFilter, Represented, RequestFilter, Waited, WaitedChange};
+pub use operator::{OperatorClient, OperatorClientOptions};
+pub use public::{Client, ClientOptions, Credential, GovernedResult};
+pub use read::{FormattedValue, KeyFilter, LongPollChange, LongPollResult, RequestFilter};
 /// The body of a [relayed](Client::relay) response.
 pub use reqwest::Body as RelayBody;
-pub use watch::{Watch, WatchOptions, Watched};
-pub use write::{NewValue, RolledBack};
+pub use watch::{Watch, WatchEvent, WatchOptions};
+pub use write::{NewValue, RollbackResult};
 
 /// Why a call did not succeed.
 #[derive(Debug, thiserror::Error)]

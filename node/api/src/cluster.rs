@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::internal::MemberRole;
-use crate::validation::{node_id, peer_address};
+use crate::validation::{check_peer_address, node_id};
 
 /// The cluster as the asked node sees it, and what each member says of itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -106,7 +106,7 @@ pub struct MembershipBody {
 impl MembershipBody {
     fn check_add(&self) -> garde::Result {
         match (&self.add, &self.remove) {
-            (Some(address), None) => peer_address(address),
+            (Some(address), None) => check_peer_address(address),
             (None, Some(_)) => Ok(()),
             (Some(_), Some(_)) | (None, None) => Err(garde::Error::new("give either add or remove")),
         }

@@ -65,7 +65,7 @@ pub struct PositionView {
 
 /// Everything of [`ConfigValueView`] before `value`, in order.
 #[derive(Serialize)]
-struct Head<'a> {
+struct FieldsBeforeValue<'a> {
     namespace: &'a NamespacePath,
     key: &'a ConfigKey,
 }
@@ -73,7 +73,7 @@ struct Head<'a> {
 /// Everything of [`ConfigValueView`] after `value`, in order.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Tail<'a> {
+struct FieldsAfterValue<'a> {
     #[serde(rename = "type")]
     value_type: ValueType,
     version: u64,
@@ -94,11 +94,11 @@ pub fn render(version: &Version, out: &mut Vec<u8>) -> bool {
     let (Some(value), Some(digest)) = (&version.value, &version.digest) else {
         return false;
     };
-    let head = Head {
+    let head = FieldsBeforeValue {
         namespace: &version.namespace,
         key: &version.key,
     };
-    let tail = Tail {
+    let tail = FieldsAfterValue {
         value_type: value.value_type(),
         version: version.number,
         digest,
@@ -162,7 +162,7 @@ fn given<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Opt
 
 impl MetaPatch {
     /// `meta` with what is given.
-    pub fn over(self, meta: EntryMeta) -> EntryMeta {
+    pub fn apply_to(self, meta: EntryMeta) -> EntryMeta {
         EntryMeta {
             description: self.description.unwrap_or(meta.description),
             tags: self.tags.unwrap_or(meta.tags),
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn rendered_bytes_are_the_json_of_the_view() {
+    fn render_matches_serialized_view() {
         let values = ["1000", "\"a \\\"quoted\\\" text\"", "{\"a\":[1,2]}", "null", "true"];
         let values = values.map(|text| ConfigValue::from_json_text(text).expect("valid JSON"));
         let binary = ConfigValue::from_bytes(vec![0, 159, 146]).expect("small enough");
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tombstone_renders_nothing() {
+    fn tombstone_renders_nothing() {
         let mut bytes = Vec::new();
         let tombstone = Version {
             value: None,

@@ -68,7 +68,7 @@ impl DiffView {
     /// The view of `diff`.
     pub fn of(diff: Diff, masked: bool) -> Self {
         Self {
-            entries: diff.entries.into_iter().map(DiffEntryView::of).collect(),
+            entries: diff.entries.into_iter().map(DiffEntryView::from_entry).collect(),
             truncated: diff.truncated,
             masked,
         }
@@ -76,9 +76,9 @@ impl DiffView {
 }
 
 impl DiffEntryView {
-    fn of(entry: DiffEntry) -> Self {
-        let (before, before_binary) = sides(entry.before);
-        let (after, after_binary) = sides(entry.after);
+    fn from_entry(entry: DiffEntry) -> Self {
+        let (before, before_binary) = split_content(entry.before);
+        let (after, after_binary) = split_content(entry.after);
         Self {
             op: entry.op.name().to_owned(),
             pointer: entry.pointer,
@@ -90,7 +90,7 @@ impl DiffEntryView {
     }
 }
 
-fn sides(content: Option<DiffContent>) -> (Option<Box<RawValue>>, Option<BinaryView>) {
+fn split_content(content: Option<DiffContent>) -> (Option<Box<RawValue>>, Option<BinaryView>) {
     match content {
         None => (None, None),
         Some(DiffContent::Json(text)) => (RawValue::from_string(text).ok(), None),
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn null_is_told_from_nothing_on_the_wire() {
+    fn null_and_absent_differ_in_json() {
         let value = |text| ConfigValue::from_json_text(text).expect("JSON");
         let (before, after) = (value("{\"a\":null,\"b\":1}"), value("{\"a\":1e21}"));
         let view = DiffView::of(diff(Some(&before), Some(&after), false), false);
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_are_told_by_size_and_digest() {
+    fn binary_diff_shows_size_and_digest() {
         let bytes = ConfigValue::from_bytes(vec![1, 2, 3]).expect("small");
         let view = DiffView::of(diff(None, Some(&bytes), false), false);
         let digest = bytes.digest();

@@ -65,13 +65,13 @@ pub struct EffectiveValue {
 }
 
 impl EffectiveValue {
-    fn json(&self) -> Option<String> {
+    fn visible_json(&self) -> Option<String> {
         let value = self.value.as_ref().filter(|_| !self.is_secret)?;
         (value.value_type() != ValueType::Binary).then(|| value.to_json_text())
     }
 
-    fn view(&self) -> ChangedValueView {
-        let json = self.json().filter(|json| json.len() <= MAX_VALUE_BYTES);
+    fn to_view(&self) -> ChangedValueView {
+        let json = self.visible_json().filter(|json| json.len() <= MAX_VALUE_BYTES);
         ChangedValueView {
             namespace: self.namespace.clone(),
             version: self.version,
@@ -81,8 +81,8 @@ impl EffectiveValue {
     }
 
     fn summary(&self, seen_from: &NamespacePath) -> String {
-        let text = match (self.json(), &self.value) {
-            (Some(json), _) => shortened(&json),
+        let text = match (self.visible_json(), &self.value) {
+            (Some(json), _) => truncate_for_summary(&json),
             (None, _) if self.is_secret => "(secret)".to_owned(),
             (None, Some(bytes)) => format!("({} bytes)", bytes.canonical_bytes().len()),
             (None, None) => "(not retained)".to_owned(),
@@ -95,7 +95,7 @@ impl EffectiveValue {
     }
 }
 
-fn shortened(json: &str) -> String {
+fn truncate_for_summary(json: &str) -> String {
     let printable = |it: char| {
         if it.is_control() || is_invisible(it) {
             char::REPLACEMENT_CHARACTER
@@ -120,8 +120,8 @@ impl EffectiveChangeView {
         Self {
             namespace: namespace.clone(),
             key: key.clone(),
-            before: before.map(EffectiveValue::view),
-            after: after.map(EffectiveValue::view),
+            before: before.map(EffectiveValue::to_view),
+            after: after.map(EffectiveValue::to_view),
             summary: format!("{} → {}", summary(before), summary(after)),
         }
     }
@@ -131,7 +131,7 @@ impl EffectiveChangeView {
 mod tests {
     use super::*;
 
-    fn side(namespace: &str, json: &str, is_secret: bool) -> EffectiveValue {
+    fn effective_value(namespace: &str, json: &str, is_secret: bool) -> EffectiveValue {
         EffectiveValue {
             namespace: NamespacePath::parse(namespace).expect("a path"),
             version: Some(1),
@@ -146,23 +146,26 @@ mod tests {
     }
 
     #[test]
-    fn summary_names_the_origin_of_inherited_values_only() {
-        let (inherited, own) = (side("/env", "30", false), side("/env/prod", "3", false));
+    fn summary_names_origin_only_if_inherited() {
+        let (inherited, own) = (
+            effective_value("/env", "30", false),
+            effective_value("/env/prod", "3", false),
+        );
         assert_eq!(change(Some(&inherited), Some(&own)).summary, "30 (from /env) → 3");
         assert_eq!(change(Some(&own), None).summary, "3 → (none)");
     }
 
     #[test]
-    fn secret_is_in_neither_summary_nor_value() {
-        let view = change(None, Some(&side("/env", "\"hunter2\"", true)));
+    fn secret_appears_in_neither_summary_nor_value() {
+        let view = change(None, Some(&effective_value("/env", "\"hunter2\"", true)));
         assert_eq!(view.summary, "(none) → (secret) (from /env)");
         assert!(!serde_json::to_string(&view).expect("JSON").contains("hunter2"));
     }
 
     #[test]
-    fn long_value_with_direction_marks_is_cut_and_printable() {
+    fn summary_truncates_and_replaces_control_characters() {
         let text = format!("\"\u{202e}\u{9b}{}\"", "é".repeat(2000));
-        let view = change(Some(&side("/env/prod", &text, false)), None);
+        let view = change(Some(&effective_value("/env/prod", &text, false)), None);
         assert_eq!(view.summary, format!("\"\u{fffd}\u{fffd}{}… → (none)", "é".repeat(57)));
         assert!(view.before.is_some_and(|before| before.value.is_none()));
     }

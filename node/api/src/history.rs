@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tombstone_is_deleted_and_null_is_not() {
+    fn tombstone_is_deleted_but_null_value_is_not() {
         let tombstone = VersionView::of(version(None), true);
         assert!(tombstone.deleted && tombstone.value.is_none() && tombstone.digest.is_none());
         let null = ConfigValue::from_json_text("null").expect("JSON");
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sensitive_value_is_never_shown() {
+    fn sensitive_value_is_never_shown() {
         let secret = ConfigValue::from_text("hunter2").expect("small");
         let sensitive = Version {
             is_sensitive: true,
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_shown_where_they_are_asked_for() {
+    fn value_is_included_only_on_request() {
         let value = || Some(ConfigValue::from_json_text("[1]").expect("JSON"));
         assert!(VersionView::of(version(value()), false).value.is_none());
         let shown = VersionView::of(version(value()), true).value;

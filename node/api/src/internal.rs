@@ -6,7 +6,7 @@
 //! | Route | Body → answer |
 //! |---|---|
 //! | `GET /internal/v1/status` | → [`NodeStatus`] |
-//! | `POST /internal/v1/initialise` | [`Initialise`] → [`Recorded<Outcome>`] |
+//! | `POST /internal/v1/initialise` | [`InitialiseRequest`] → [`Recorded<Outcome>`] |
 //! | `POST /internal/v1/membership` | [`MembershipBody`](crate::cluster::MembershipBody) → [`MembershipView`](crate::cluster::MembershipView) |
 //! | `POST /internal/v1/transfer-leader` | [`TransferBody`](crate::cluster::TransferBody) → [`LeaderView`](crate::cluster::LeaderView) |
 //! | `POST /internal/v1/backup` | → [`NodeStatus`], which tells later how that ended |
@@ -14,7 +14,7 @@
 //! | `POST /internal/v1/stamp-keys:retire` | [`RetireStampKey`] → [`Recorded<Outcome>`] |
 //! | `GET /internal/v1/stamp-keys` | → [`Items<StampKey>`] |
 //! | `PUT /internal/v1/governance` | [`GovernCluster`] → [`Recorded<Outcome>`] |
-//! | `GET /internal/v1/governance` | → [`ClusterStanding`], linearizable |
+//! | `GET /internal/v1/governance` | → [`ClusterGovernanceStatus`], linearizable |
 //! | `PUT /internal/v1/namespaces` | [`DeclareNamespace`] → [`Recorded<Outcome>`] |
 //! | `GET /internal/v1/namespaces` | → [`Items<ConfigNamespace>`], linearizable |
 //! | `GET /internal/v1/namespace-standing?namespace=PATH` | → [`NamespaceStanding`](crate::projection::NamespaceStanding), linearizable |
@@ -55,12 +55,13 @@ pub use confman_core::publish_request::{
     Decision, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step, StepKind, Subject,
 };
 
+pub use crate::compat::internal::*;
 pub use crate::publish_request::PublishRequestView;
 
 /// An accepted command and the log position of its entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Recorded<T> {
+pub struct CommandResponse<T> {
     /// What came of it.
     pub outcome: T,
     /// Term and index of the log entry.
@@ -99,7 +100,7 @@ pub struct RequestPage {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
-pub struct Initialise {
+pub struct InitialiseRequest {
     /// The one-use token that every node was started with.
     pub token: String,
     /// UID of the `ConfmanCluster`.
@@ -130,7 +131,7 @@ pub struct Initialise {
 /// What governs the cluster as a whole, and what its object has asked for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct ClusterStanding {
+pub struct ClusterGovernanceStatus {
     /// What is in force.
     pub governance: ClusterGovernance,
     /// Digest of the stamp that the object was last changed by; none while the cluster is as at bootstrap.

@@ -29,7 +29,7 @@ impl Limit {
     }
 
     /// The value of a limit in `ms`.
-    pub const fn time(&self) -> Duration {
+    pub const fn duration(&self) -> Duration {
         Duration::from_millis(self.value as u64)
     }
 }
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_unique() {
+    fn limit_names_are_unique() {
         let mut names: Vec<_> = ALL.iter().map(|limit| limit.name).collect();
         names.sort_unstable();
         names.dedup();
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_of_the_largest_size_fits_a_body_in_base64() {
+    fn largest_value_in_base64_fits_body_limit() {
         assert!(VALUE.value.div_ceil(3) * 4 + 1024 <= BODY.value);
     }
 }

@@ -14,7 +14,7 @@ const BACKLOG: i32 = 16_384;
 #[expect(clippy::unused_async, reason = "the socket must be registered within a runtime")]
 pub async fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     if address.ip().is_unspecified() {
-        or_ipv4(listen((Ipv6Addr::UNSPECIFIED, address.port()).into()), address.port())
+        fall_back_to_ipv4(listen((Ipv6Addr::UNSPECIFIED, address.port()).into()), address.port())
     } else {
         listen(address)
     }
@@ -33,7 +33,7 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     TcpListener::from_std(socket.into())
 }
 
-fn or_ipv4(dual_stack: io::Result<TcpListener>, port: u16) -> io::Result<TcpListener> {
+fn fall_back_to_ipv4(dual_stack: io::Result<TcpListener>, port: u16) -> io::Result<TcpListener> {
     match dual_stack {
         // Kernels and sandboxes report a lack of IPv6 with different errors.
         Err(error) if error.kind() != ErrorKind::AddrInUse => listen((Ipv4Addr::UNSPECIFIED, port).into()),
@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_unspecified_address_accepts_both_families() {
+    async fn unspecified_address_accepts_ipv4_and_ipv6() {
         let has_ipv6 = TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).await.is_ok();
         for address in ["0.0.0.0:0", "[::]:0"] {
             let listener = bind(address.parse().expect("an address")).await.expect("a free port");
@@ -63,8 +63,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_host_without_ipv6_listens_on_ipv4() {
-        let listener = or_ipv4(Err(ErrorKind::Unsupported.into()), 0);
+    async fn host_without_ipv6_falls_back_to_ipv4() {
+        let listener = fall_back_to_ipv4(Err(ErrorKind::Unsupported.into()), 0);
         let bound = listener.expect("a free port").local_addr().expect("an address");
         assert_eq!(bound.ip(), Ipv4Addr::UNSPECIFIED);
     }

@@ -110,7 +110,11 @@ impl FreezeView {
 
 impl NamespaceView {
     /// The view of `namespace` with its effective settings at `now`; `lineage` is the namespace and its ancestors, nearest first.
-    pub fn within(namespace: &ConfigNamespace, lineage: &[Arc<ConfigNamespace>], now: Timestamp) -> Self {
+    pub fn with_effective_settings(
+        namespace: &ConfigNamespace,
+        lineage: &[Arc<ConfigNamespace>],
+        now: Timestamp,
+    ) -> Self {
         let ancestors = inheritance_chain(iter_lineage(lineage)).skip(1);
         let effective = EffectiveSettingsView {
             workflow: Workflow {

@@ -97,9 +97,9 @@ fn operation(route: &Route) -> utoipa::openapi::path::Operation {
     for query in route.query {
         builder = builder.parameter(parameter(query.name, ParameterIn::Query, query.about));
     }
-    for (name, about) in headers::precondition(route)
+    for (name, about) in headers::if_match(route)
         .iter()
-        .chain(&headers::absence(route))
+        .chain(&headers::if_none_match(route))
         .chain(route.id.operation().headers)
     {
         builder = builder.parameter(parameter(name, ParameterIn::Header, about));
@@ -134,21 +134,21 @@ fn request_body(body: Body) -> Option<RequestBody> {
     })
 }
 
-fn parameter(name: &str, place: ParameterIn, about: &str) -> ParameterBuilder {
-    let required = if matches!(place, ParameterIn::Path) {
+fn parameter(name: &str, location: ParameterIn, about: &str) -> ParameterBuilder {
+    let required = if matches!(location, ParameterIn::Path) {
         Required::True
     } else {
         Required::False
     };
     ParameterBuilder::new()
         .name(name)
-        .parameter_in(place)
+        .parameter_in(location)
         .required(required)
         .description(Some(about))
         .schema(Some(ObjectBuilder::new().schema_type(Type::String)))
 }
 
-fn reference(schema: &str) -> Content {
+fn schema_ref(schema: &str) -> Content {
     let schema: RefOr<Schema> = Ref::from_schema_name(schema).into();
     ContentBuilder::new().schema(Some(schema)).build()
 }
@@ -156,13 +156,13 @@ fn reference(schema: &str) -> Content {
 fn one_of(schemas: &[&str]) -> Content {
     match schemas {
         [] => return any_content(),
-        [schema] => return reference(schema),
+        [schema] => return schema_ref(schema),
         _ => {}
     }
-    let either = schemas.iter().fold(OneOfBuilder::new(), |either, schema| {
-        either.item(Ref::from_schema_name(*schema))
+    let builder = schemas.iter().fold(OneOfBuilder::new(), |builder, schema| {
+        builder.item(Ref::from_schema_name(*schema))
     });
-    ContentBuilder::new().schema(Some(either)).build()
+    ContentBuilder::new().schema(Some(builder)).build()
 }
 
 fn any_content() -> Content {

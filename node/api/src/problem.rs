@@ -287,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_type_is_found_by_its_uri() {
+    fn every_problem_type_round_trips_through_uri() {
         for kind in ProblemType::ALL {
             assert_eq!(ProblemType::from_uri(kind.uri()), Some(*kind));
             assert!(
@@ -300,12 +300,12 @@ mod tests {
 
     /// Where the URIs lead to.
     #[test]
-    fn every_type_has_a_page_that_names_its_status_title_and_uri() {
-        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/problems");
-        let index = std::fs::read_to_string(folder.join("README.md")).expect("docs/problems has an index");
+    fn every_problem_type_has_matching_docs_page() {
+        let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/problems");
+        let index = std::fs::read_to_string(dir.join("README.md")).expect("docs/problems has an index");
         for kind in ProblemType::ALL {
             let (name, status) = (kind.name(), kind.status());
-            let page = std::fs::read_to_string(folder.join(format!("{name}.md"))).unwrap_or_default();
+            let page = std::fs::read_to_string(dir.join(format!("{name}.md"))).unwrap_or_default();
             let lines: Vec<_> = page.lines().collect();
             let described = format!("{}. Type: `{}`", kind.title(), kind.uri());
             assert_eq!(
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn who_needs_approval_is_told_where_to_ask_for_it() {
+    fn approval_required_problem_names_submit_route() {
         let namespace = confman_core::ids::NamespacePath::root();
         let problem = Problem::from_rejection(Rejection::ApprovalRequired {
             namespace,
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rejection_survives_the_wire() {
+    fn rejection_round_trips_through_json() {
         let rejection = Rejection::InvalidField {
             field: "spec.reason".to_owned(),
             detail: "3000 bytes, the limit is 2048".to_owned(),

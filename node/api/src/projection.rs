@@ -13,6 +13,7 @@ use strum::VariantArray;
 use crate::namespaces::FreezeView;
 use crate::publish_request::ObjectView;
 
+pub use crate::compat::projection::*;
 pub use confman_core::proposal::FailedRollout;
 
 /// The form of a projection.
@@ -160,7 +161,7 @@ pub struct CompareValues {
 /// The answer to [`CompareValues`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Compared {
+pub struct CompareResponse {
     /// The keys that are not as expected.
     pub differing: Vec<ConfigKey>,
 }
@@ -168,10 +169,10 @@ pub struct Compared {
 /// How a namespace stands, in numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct NamespaceStanding {
-    /// Keys with a live value; counted up to [`Self::MOST`].
+pub struct NamespaceStatus {
+    /// Keys with a live value; counted up to [`Self::MAX_COUNT`].
     pub keys: usize,
-    /// Publish requests that are not decided; counted up to [`Self::MOST`].
+    /// Publish requests that are not decided; counted up to [`Self::MAX_COUNT`].
     pub pending_requests: usize,
     /// Keys whose value is older than its schemas allow.
     pub rotation_due: Vec<ConfigKey>,
@@ -223,7 +224,7 @@ pub struct PendingGovernance {
     pub approved_at: BTreeMap<Principal, Timestamp>,
 }
 
-impl NamespaceStanding {
+impl NamespaceStatus {
     /// Nothing is counted further.
-    pub const MOST: usize = 10_000;
+    pub const MAX_COUNT: usize = 10_000;
 }

@@ -148,7 +148,7 @@ pub struct UndoneView {
 }
 
 impl UndoneView {
-    fn of(
+    fn from_undone(
         UndoRecord {
             by,
             at,
@@ -604,8 +604,8 @@ impl PublishRequestView {
             auto_undo: terms.auto_undo,
             publish_at: terms.publish_at,
             undo_until,
-            undone: undone.map(|undone| UndoneView::of(*undone)),
-            steps: steps.into_iter().map(StepView::of).collect(),
+            undone: undone.map(|undone| UndoneView::from_undone(*undone)),
+            steps: steps.into_iter().map(StepView::from_step).collect(),
             review: None,
             warnings: Vec::new(),
         })
@@ -620,7 +620,7 @@ impl PublishRequestView {
 }
 
 impl StepView {
-    fn of(step: Step) -> Self {
+    fn from_step(step: Step) -> Self {
         let Step {
             kind,
             actor,

@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn consistency_is_one_of_three_forms() {
+    fn consistency_parses_only_three_valid_forms() {
         for (text, consistency) in [
             ("stale", Consistency::Stale),
             ("linearizable", Consistency::Linearizable),

@@ -7,13 +7,14 @@ pub(crate) mod operation;
 mod parameters;
 
 use self::operation::{
-    AUDIT_HEADERS, Body, IDEMPOTENT, LISTING_HEADERS, LOOSENS, OPENS_REQUEST, Operation, Success, VALUE_HEADERS,
-    VIEW_HEADERS, WATCH_HEADERS,
+    AUDIT_HEADERS, Body, IDEMPOTENCY_HEADERS, LISTING_HEADERS, Operation, PENDING_GOVERNANCE, PENDING_REQUEST, Success,
+    VALUE_HEADERS, VIEW_HEADERS, WATCH_HEADERS,
 };
 pub use self::parameters::Parameter;
 use self::parameters::{
-    BY_STATE, DRY_RUN, LIST_REQUESTS, NONE, OF_OBJECT, PAGED, PARSE, PROJECTION, PUBLICATIONS, READ_AUDIT, READ_CONFIG,
-    READ_HISTORY, READ_ONE, READ_SCHEMA, READ_VIEW, READY, STANDING, SUBMIT, VERIFY_AUDIT, WATCH, WRITE_VALUE,
+    BY_OBJECT, BY_STATE, DRY_RUN, LIST_REQUESTS, NAMESPACE_STATUS, NONE, PAGED, PARSE, PROJECTION, PUBLICATIONS,
+    READ_AUDIT, READ_CONFIG, READ_HISTORY, READ_ONE, READ_SCHEMA, READ_VIEW, READY, SUBMIT, VERIFY_AUDIT, WATCH,
+    WRITE_VALUE,
 };
 
 /// Port that a route is served on.
@@ -154,13 +155,13 @@ routes! {
         headers: VALUE_HEADERS, success: Success::ValueOrPage;
     WriteConfig: Public Put "/api/v1/config/{*path}", Known,
         "Writes a key directly, where the namespace does not require approval", WRITE_VALUE,
-        headers: IDEMPOTENT, body: Body::Value, success: Success::Json("the new version", &["WrittenView"]);
+        headers: IDEMPOTENCY_HEADERS, body: Body::Value, success: Success::Json("the new version", &["WrittenView"]);
     DeleteConfig: Public Delete "/api/v1/config/{*path}", Known,
         "Deletes a key directly, where the namespace does not require approval", NONE,
-        headers: IDEMPOTENT, success: Success::Json("the new version", &["WrittenView"]);
+        headers: IDEMPOTENCY_HEADERS, success: Success::Json("the new version", &["WrittenView"]);
     DescribeConfig: Public Patch "/api/v1/config/{*path}", Known,
         "Changes description, tags, final or pins of a key: the path ends with `:meta`", NONE,
-        headers: IDEMPOTENT, body: Body::Json(&["MetaPatch"]), accepted: LOOSENS;
+        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["MetaPatch"]), accepted: PENDING_GOVERNANCE;
     EffectiveRoot: Public Get "/api/v1/effective", Known, "Reads all values of the root namespace", READ_VIEW,
         headers: VIEW_HEADERS, success: Success::ViewOrValue;
     Effective: Public Get "/api/v1/effective/{*path}", Known,
@@ -176,35 +177,35 @@ routes! {
         "Reads the draft of a key, or lists the drafts of a namespace, whichever the path names", PAGED,
         headers: LISTING_HEADERS, success: Success::Listing("a draft, or a page of drafts", &["DraftPage", "DraftView"]);
     WriteDraft: Public Put "/api/v1/drafts/{*path}", Known, "Writes the draft of a key", WRITE_VALUE,
-        headers: IDEMPOTENT, body: Body::Value, success: Success::Json("the draft is written", &["DraftWrittenView"]);
+        headers: IDEMPOTENCY_HEADERS, body: Body::Value, success: Success::Json("the draft is written", &["DraftWrittenView"]);
     DeleteDraft: Public Delete "/api/v1/drafts/{*path}", Known, "Deletes the draft of a key", NONE,
-        headers: IDEMPOTENT, success: Success::NoContent;
+        headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
     ListPublishRequests: Public Get "/api/v1/publish-requests", Known,
         "Lists publish requests, the last submitted first; a page may have few items and not be the last", LIST_REQUESTS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of publish requests", &["PublishRequestPage"]);
     OpenPublishRequest: Public Post "/api/v1/publish-requests", Known,
         "Submits a change of one key, or a change set", SUBMIT,
-        headers: IDEMPOTENT, body: Body::Json(&["OpenRequestBody", "ChangeSetBody"]),
+        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["OpenRequestBody", "ChangeSetBody"]),
         success: Success::Created("the request", "PublishRequestView");
     DecidePublishRequest: Public Post "/api/v1/publish-requests/{id}/{action}", Known,
         "Decides: the action is `approve`, `reject`, `withdraw`, `publish` or `undo`", NONE,
-        headers: IDEMPOTENT, body: Body::Optional("DecisionBody"),
+        headers: IDEMPOTENCY_HEADERS, body: Body::Optional("DecisionBody"),
         success: Success::Json("the request", &["PublishRequestView"]);
     Parse: Public Post "/api/v1/parse", Known,
         "Parses a configuration file into the changes of a change set, and stores nothing", PARSE,
         body: Body::File, success: Success::Json("its keys, or messages that say why it has none", &["ParsedView"]);
     RollBack: Public Post "/api/v1/rollback/{*path}", Known,
         "Rolls back to an earlier version: immediately, or by a publish request if the namespace requires it", NONE,
-        headers: IDEMPOTENT, body: Body::Json(&["RollbackBody"]),
-        success: Success::Json("the new version", &["WrittenView"]), accepted: OPENS_REQUEST;
+        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["RollbackBody"]),
+        success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST;
     AdminRollBack: Public Post "/api/v1/admin/rollback", Known,
         "The same, with namespace and key in the body", NONE,
-        headers: IDEMPOTENT, body: Body::Json(&["NamedRollbackBody"]),
-        success: Success::Json("the new version", &["WrittenView"]), accepted: OPENS_REQUEST;
+        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["NamedRollbackBody"]),
+        success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST;
     ListNamespaces: Public Get "/api/v1/namespaces", Known, "Lists the namespaces that the caller may read", PAGED,
         headers: LISTING_HEADERS, success: Success::Listing("a page of namespaces", &["NamespacePage"]);
     CreateNamespace: Public Post "/api/v1/namespaces", Known, "Creates a namespace", NONE,
-        headers: IDEMPOTENT, body: Body::Json(&["CreateNamespaceBody"]),
+        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["CreateNamespaceBody"]),
         success: Success::Created("the namespace is there", "NamespaceWrittenView");
     ReadNamespace: Public Get "/api/v1/namespaces/{*path}", Known,
         "Reads a namespace, or with `:roles`, `:schema`, `:workflow`, `:freeze` or `:webhooks` at the end that part; \
@@ -213,16 +214,16 @@ routes! {
             &["NamespaceView", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]);
     WriteNamespace: Public Put "/api/v1/namespaces/{*path}", Known,
         "Creates or replaces a namespace, or that part of it; what loosens it becomes a publish request", DRY_RUN,
-        headers: IDEMPOTENT,
+        headers: IDEMPOTENCY_HEADERS,
         body: Body::Json(&["NamespaceSettings", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]),
         success: Success::Json("the namespace is written, or with `dryRun` what the schema would break",
-            &["NamespaceWrittenView", "SchemaReport"]), accepted: LOOSENS;
+            &["NamespaceWrittenView", "SchemaReport"]), accepted: PENDING_GOVERNANCE;
     DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace", NONE,
-        headers: IDEMPOTENT, success: Success::NoContent;
+        headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
     ReadSchema: Public Get "/api/v1/schemas/{*path}", Known, "Reads a schema", READ_SCHEMA,
         success: Success::Json("the schema", &["SchemaView"]);
     WriteSchema: Public Put "/api/v1/schemas/{*path}", Known, "Stores the next revision of a schema", NONE,
-        headers: IDEMPOTENT, body: Body::Json(&[]),
+        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&[]),
         success: Success::Json("the revision is stored", &["SchemaWrittenView"]);
     ReadPublishRequest: Public Get "/api/v1/publish-requests/{id}", Known, "Reads one publish request", READ_ONE,
         success: Success::Json("the request", &["PublishRequestView"]);
@@ -249,19 +250,19 @@ routes! {
         "Lists the API keys of the cluster whose admin the caller is; their hashes are never shown", PAGED,
         headers: LISTING_HEADERS, success: Success::Listing("a page of API keys", &["ApiKeyPage"]);
     RevokeKey: Public Delete "/api/v1/keys/{*name}", Known, "Revokes an API key immediately", NONE,
-        headers: IDEMPOTENT, success: Success::NoContent;
+        headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
     ClusterStatus: Public Get "/api/v1/admin/status", Known,
         "Reports the status of every cluster member; for admins of the root namespace", NONE,
         success: Success::Json("the members", &["ClusterStatusView"]);
     ReadIdentity: Public Get "/api/v1/admin/identity", Known, "Reads the authentication settings", READ_ONE;
     WriteIdentity: Public Put "/api/v1/admin/identity", Known,
         "Changes the authentication settings through a publish request", NONE,
-        headers: IDEMPOTENT, body: Body::Json(&[]), accepted: LOOSENS;
+        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&[]), accepted: PENDING_GOVERNANCE;
     ReadStampKeys: Public Get "/api/v1/admin/stamp-keys", Known, "Lists the keys that admission stamps with", READ_ONE,
         headers: LISTING_HEADERS, success: Success::Listing("the keys", &["StampKeysView"]);
     AddStampKey: Public Post "/api/v1/admin/stamp-keys", Known, "Adds a stamp key once another admin approves", NONE,
-        headers: IDEMPOTENT, body: Body::Json(&["StampKey"]),
-        success: Success::Json("it was there already", &["StampKey"]), accepted: LOOSENS;
+        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["StampKey"]),
+        success: Success::Json("it was there already", &["StampKey"]), accepted: PENDING_GOVERNANCE;
     ChangeMembership: Public Post "/api/v1/admin/membership", Known, "Adds or removes a member of the cluster", NONE,
         body: Body::Json(&["MembershipBody"]),
         success: Success::Json("what has become of the node", &["MembershipView"]);
@@ -299,8 +300,8 @@ routes! {
     ClusterStanding: Internal Get "/internal/v1/governance", Courier, "Tells what governs the cluster as a whole", NONE;
     DeclareNamespace: Internal Put "/internal/v1/namespaces", Courier, "Creates or updates a namespace", NONE;
     Namespaces: Internal Get "/internal/v1/namespaces", Courier, "Lists every namespace, or those that one object is about",
-        OF_OBJECT;
-    NamespaceStanding: Internal Get "/internal/v1/namespace-standing", Courier, "Tells how a namespace stands", STANDING;
+        BY_OBJECT;
+    NamespaceStanding: Internal Get "/internal/v1/namespace-standing", Courier, "Tells how a namespace stands", NAMESPACE_STATUS;
     CompareValues: Internal Post "/internal/v1/compare", Courier, "Tells which live values have other digests", NONE;
     Projection: Internal Get "/internal/v1/projection", Courier,
         "Reads the published values of a namespace that is projected, as files", PROJECTION;
@@ -320,7 +321,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_two_rows_answer_the_same_call() {
+    fn routes_are_unique_by_port_method_and_pattern() {
         for (index, first) in ROUTES.iter().enumerate() {
             for second in &ROUTES[index + 1..] {
                 let same = (first.port, first.method, first.pattern) == (second.port, second.method, second.pattern);
@@ -330,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_internal_port_serves_the_courier_and_nothing_else() {
+    fn operator_routes_are_exactly_internal_port_routes() {
         for row in ROUTES {
             assert_eq!(
                 row.port == Port::Internal,

@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 
 use crate::limits;
 use crate::problem::{Problem, ProblemType};
-use crate::target::invalid;
+use crate::target::invalid_path;
 
 /// The labels that mean the published values. Confman has no branches.
 const LABELS: [&str; 2] = ["main", "master"];
@@ -71,14 +71,17 @@ impl SpringTarget {
         };
         let root = parse_root(root)?;
         let application = |name: &str| {
-            let path = below(&root, &name.replace(SLASH, "/"));
-            NamespacePath::parse(&path).map_err(|error| invalid("application", &error))
+            let path = child_path(&root, &name.replace(SLASH, "/"));
+            NamespacePath::parse(&path).map_err(|error| invalid_path("application", &error))
         };
-        let applications = list("application", name)?.into_iter().map(application);
+        let applications = parse_list("application", name)?.into_iter().map(application);
         let target = Self {
             name: name.to_string(),
             applications: applications.collect::<Result<_, _>>()?,
-            profiles: list("profiles", profiles)?.into_iter().map(str::to_owned).collect(),
+            profiles: parse_list("profiles", profiles)?
+                .into_iter()
+                .map(str::to_owned)
+                .collect(),
             label,
         };
         let is_served = |label: &str| label.split(',').any(|label| LABELS.contains(&label.trim()));
@@ -97,14 +100,17 @@ impl SpringTarget {
     pub fn profile_namespaces(&self) -> impl Iterator<Item = (NamespacePath, &str)> {
         let profiles = self.profiles.iter().filter(|profile| !profile.contains('/'));
         profiles.flat_map(|profile| {
-            let paths = self.applications.iter().map(|application| below(application, profile));
+            let paths = self
+                .applications
+                .iter()
+                .map(|application| child_path(application, profile));
             paths.filter_map(|path| Some((NamespacePath::parse(&path).ok()?, profile.as_str())))
         })
     }
 }
 
 /// Namespaces have no upper case.
-fn below(parent: &NamespacePath, name: &str) -> String {
+fn child_path(parent: &NamespacePath, name: &str) -> String {
     let parent = parent.as_str().trim_end_matches('/');
     format!("{parent}/{}", name.to_ascii_lowercase())
 }
@@ -115,14 +121,14 @@ fn parse_root(text: &str) -> Result<NamespacePath, Problem> {
     let path = parts.join("-");
     let path = format!("/{}", path.strip_prefix('/').unwrap_or(&path));
     NamespacePath::parse(&path).map_err(|error| {
-        let mut problem = invalid("root", &error);
+        let mut problem = invalid_path("root", &error);
         problem.detail += "; in the root, write a slash as - and a hyphen as --";
         problem
     })
 }
 
 /// The names in a comma-separated list.
-fn list<'t>(field: &str, text: &'t str) -> Result<Vec<&'t str>, Problem> {
+fn parse_list<'t>(field: &str, text: &'t str) -> Result<Vec<&'t str>, Problem> {
     let names: Vec<_> = text.split(',').map(str::trim).filter(|it| !it.is_empty()).collect();
     if names.is_empty() || names.len() > limits::SPRING_NAMES.value {
         let detail = format!("the {field} segment lists {} names; give one, or a few", names.len());
@@ -137,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_names_namespaces() {
+    fn path_resolves_to_application_and_profile_namespaces() {
         for (path, expected) in [
             ("-/orders/default", "/orders /orders/default"),
             (
@@ -156,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_names_the_segment() {
+    fn invalid_path_problem_names_bad_segment() {
         let many = format!("s/a/{}", "p,".repeat(limits::SPRING_NAMES.value + 1));
         for (path, has_label, status, field) in [
             ("a---b/x/p", false, 400, "root"),

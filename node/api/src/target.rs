@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use confman_core::ids::{ConfigKey, IdError, NamespacePath, RequestId};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
+pub use crate::compat::target::*;
 use crate::limits;
 use crate::problem::{Problem, ProblemType};
 
@@ -32,7 +33,7 @@ pub struct KeyTarget {
 }
 
 /// The part of a raw request path behind `prefix`, beginning with `/`; `/` for nothing.
-pub fn behind<'a>(path: &'a str, prefix: &str) -> &'a str {
+pub fn strip_route_prefix<'a>(path: &'a str, prefix: &str) -> &'a str {
     match path.strip_prefix(prefix) {
         Some("") | None => "/",
         Some(rest) => rest,
@@ -41,7 +42,7 @@ pub fn behind<'a>(path: &'a str, prefix: &str) -> &'a str {
 
 /// Parses a namespace.
 pub fn namespace(text: &str) -> Result<NamespacePath, Problem> {
-    NamespacePath::parse(text).map_err(|error| invalid("path", &error))
+    NamespacePath::parse(text).map_err(|error| invalid_path("path", &error))
 }
 
 /// The URL path of a key, behind the prefix of a route.
@@ -96,7 +97,7 @@ fn decode_key(text: &str) -> Result<Cow<'_, str>, Problem> {
 
 fn split_key(text: &str) -> Result<KeyTarget, Problem> {
     let Some((parent, name)) = text.rsplit_once('/') else {
-        return Err(invalid("path", &IdError::NotAbsolute));
+        return Err(invalid_path("path", &IdError::NotAbsolute));
     };
     // `//x` has an empty segment; its parent must not pass for the root.
     let parent = match parent {
@@ -106,16 +107,16 @@ fn split_key(text: &str) -> Result<KeyTarget, Problem> {
     };
     Ok(KeyTarget {
         namespace: namespace(parent)?,
-        key: ConfigKey::parse(name).map_err(|error| invalid("key", &error))?,
+        key: ConfigKey::parse(name).map_err(|error| invalid_path("key", &error))?,
     })
 }
 
 /// Parses the id of a publish request.
 pub fn request_id(text: &str) -> Result<RequestId, Problem> {
-    RequestId::parse(text).map_err(|error| invalid("id", &error))
+    RequestId::parse(text).map_err(|error| invalid_path("id", &error))
 }
 
-pub(crate) fn invalid(field: &str, error: &IdError) -> Problem {
+pub(crate) fn invalid_path(field: &str, error: &IdError) -> Problem {
     let limit = match error {
         IdError::NotAbsolute => "begins with /".to_owned(),
         IdError::TooLong { limit, .. } => format!("{limit} bytes"),
@@ -133,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_segment_is_the_key() {
+    fn last_path_segment_parses_as_key() {
         let found = key("/teams/payments/LOG_LEVEL").map(|found| found.namespace.join(&found.key));
         assert_eq!(found, Ok("/teams/payments/LOG_LEVEL".to_owned()));
         let in_root = key("/greeting").expect("a key of the root namespace");
@@ -141,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_and_a_suffix_are_never_confused() {
+    fn key_named_like_suffix_round_trips() {
         let namespace = NamespacePath::parse("/shop").expect("a path");
         for name in [
             "a",
@@ -173,14 +174,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_behind_the_prefix_begins_with_a_slash() {
-        assert_eq!(behind("/api/v1/config", "/api/v1/config"), "/");
-        assert_eq!(behind("/api/v1/config/", "/api/v1/config"), "/");
-        assert_eq!(behind("/api/v1/config/a/b", "/api/v1/config"), "/a/b");
+    fn stripped_path_starts_with_slash() {
+        assert_eq!(strip_route_prefix("/api/v1/config", "/api/v1/config"), "/");
+        assert_eq!(strip_route_prefix("/api/v1/config/", "/api/v1/config"), "/");
+        assert_eq!(strip_route_prefix("/api/v1/config/a/b", "/api/v1/config"), "/a/b");
     }
 
     #[test]
-    fn dots_empty_segments_and_encoded_bytes_name_the_broken_shape() {
+    fn malformed_path_problem_names_field_and_rule() {
         for bad in [
             "/a/../b",
             "/a//b",

@@ -10,7 +10,7 @@ use garde::{Error, Validate};
 use crate::problem::{Problem, ProblemType};
 
 /// A `garde` error is one message. Before this separator is the problem's `detail`, after it the `limit`.
-const EXPECTED: &str = "; expected ";
+const LIMIT_SEPARATOR: &str = "; expected ";
 /// Longest peer address in bytes.
 const MAX_ADDRESS_BYTES: usize = 260;
 
@@ -22,7 +22,7 @@ pub fn validate(body: &impl Validate<Context = ()>) -> Result<(), Problem> {
         return Ok(());
     };
     let invalid = |detail| Problem::new(ProblemType::InvalidBody, detail).field(camel_case(&path.to_string()));
-    Err(match error.message().split_once(EXPECTED) {
+    Err(match error.message().split_once(LIMIT_SEPARATOR) {
         Some((detail, limit)) => invalid(detail).limit(limit),
         None => invalid(error.message()),
     })
@@ -50,13 +50,13 @@ pub fn parse_node_id(text: &str) -> Option<u64> {
 pub(crate) fn node_id(text: &str, (): &()) -> garde::Result {
     parse_node_id(text).map(drop).ok_or_else(|| {
         Error::new(format!(
-            "it is a node id as GET /admin/status shows it{EXPECTED}a decimal number in quotes"
+            "it is a node id as GET /admin/status shows it{LIMIT_SEPARATOR}a decimal number in quotes"
         ))
     })
 }
 
 /// Rule: `host:port`. It is not resolved.
-pub(crate) fn peer_address(address: &str) -> garde::Result {
+pub(crate) fn check_peer_address(address: &str) -> garde::Result {
     let is_address = address
         .rsplit_once(':')
         .is_some_and(|(host, port)| !host.is_empty() && port.parse::<NonZeroU16>().is_ok());
@@ -64,7 +64,7 @@ pub(crate) fn peer_address(address: &str) -> garde::Result {
         return Ok(());
     }
     Err(Error::new(format!(
-        "it is the address that peers reach the node at{EXPECTED}host:port, at most {MAX_ADDRESS_BYTES} bytes"
+        "it is the address that peers reach the node at{LIMIT_SEPARATOR}host:port, at most {MAX_ADDRESS_BYTES} bytes"
     )))
 }
 
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_is_named_as_in_the_body() {
+    fn problem_names_field_in_camel_case() {
         let on_behalf_of = vec!["é".to_owned(), "éé".to_owned()];
         let problem = validate(&Example { on_behalf_of }).expect_err("four bytes");
         assert_eq!(problem.kind(), Some(ProblemType::InvalidBody));

@@ -167,8 +167,8 @@ impl ChangeView {
     /// What watchers see of `event`: no actor, no comment, no value.
     pub fn of(event: &AuditEvent) -> Self {
         // What is only proposed has neither version nor digest here.
-        let is_in_force = ChangeKind::of(event.action) != ChangeKind::Workflow;
-        let change = event.change.as_ref().filter(|_| is_in_force);
+        let is_in_effect = ChangeKind::of(event.action) != ChangeKind::Workflow;
+        let change = event.change.as_ref().filter(|_| is_in_effect);
         Self {
             action: event.action,
             namespace: event.resource.namespace.clone(),
@@ -247,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kinds_are_found_by_their_names_and_by_no_other() {
+    fn change_kind_parses_only_exact_names() {
         for kind in ChangeKind::ALL {
             assert_eq!(ChangeKind::parse(kind.name()), Some(kind));
         }

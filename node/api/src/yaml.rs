@@ -7,20 +7,21 @@
 
 use std::fmt::Write as _;
 
+pub use crate::compat::yaml::*;
 use confman_core::json::{Json, JsonNode};
 
 /// Longest name, in bytes as written, before `:`. YAML readers stop looking for the `:` after 1024 characters.
-const LONGEST_NAME: usize = 256;
+const MAX_IMPLICIT_KEY_BYTES: usize = 256;
 
 /// Columns from which on arrays and objects stay on one line: indentation must not make a document many times larger.
-const WIDEST_INDENT: usize = 16;
+const MAX_BLOCK_INDENT: usize = 16;
 
 /// The YAML of JSON text. None if `json` is not JSON.
-pub fn of_json(json: &str) -> Option<String> {
+pub fn from_json(json: &str) -> Option<String> {
     write(json, Multiline::Quoted)
 }
 
-/// Like [`of_json`], with text of several lines as block scalars, so that a diff of two files shows the changed line.
+/// Like [`from_json`], with text of several lines as block scalars, so that a diff of two files shows the changed line.
 pub fn with_block_scalars(json: &str) -> Option<String> {
     write(json, Multiline::Block)
 }
@@ -77,7 +78,7 @@ fn write_block(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut S
                 begin_line(position, indent, out);
                 let mut written = String::new();
                 write_text(name, &mut written);
-                if written.len() > LONGEST_NAME {
+                if written.len() > MAX_IMPLICIT_KEY_BYTES {
                     out.push_str("? ");
                     out.push_str(&written);
                     out.push('\n');
@@ -121,9 +122,17 @@ fn write_flow(json: &Json<'_>, out: &mut String) {
                 out.push_str(if position > 0 { ", " } else { "" });
                 let mut written = String::new();
                 write_text(name, &mut written);
-                out.push_str(if written.len() > LONGEST_NAME { "? " } else { "" });
+                out.push_str(if written.len() > MAX_IMPLICIT_KEY_BYTES {
+                    "? "
+                } else {
+                    ""
+                });
                 out.push_str(&written);
-                out.push_str(if written.len() > LONGEST_NAME { " : " } else { ": " });
+                out.push_str(if written.len() > MAX_IMPLICIT_KEY_BYTES {
+                    " : "
+                } else {
+                    ": "
+                });
                 write_flow(value, out);
             }
             out.push('}');
@@ -136,7 +145,7 @@ fn write_flow(json: &Json<'_>, out: &mut String) {
 fn write_child(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
     if let Some(text) = block_text(json, multiline) {
         write_block_scalar(text, indent + 2, out);
-    } else if is_inline(json) || indent >= WIDEST_INDENT {
+    } else if is_inline(json) || indent >= MAX_BLOCK_INDENT {
         write_flow(json, out);
         out.push('\n');
     } else {
@@ -149,7 +158,7 @@ fn write_member(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut 
     if let Some(text) = block_text(json, multiline) {
         out.push_str(": ");
         write_block_scalar(text, indent + 2, out);
-    } else if is_inline(json) || indent >= WIDEST_INDENT {
+    } else if is_inline(json) || indent >= MAX_BLOCK_INDENT {
         out.push_str(": ");
         write_flow(json, out);
         out.push('\n');
@@ -207,7 +216,7 @@ fn is_plain_word(text: &str) -> bool {
     let first = letters.next();
     first.is_some_and(|byte| byte.is_ascii_alphabetic() || matches!(byte, b'/' | b'_'))
         && letters.all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'/' | b'-'))
-        && text.len() <= LONGEST_NAME
+        && text.len() <= MAX_IMPLICIT_KEY_BYTES
         && !RESERVED.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
@@ -217,8 +226,8 @@ fn write_text(text: &str, out: &mut String) {
         return;
     }
     out.push('"');
-    for letter in text.chars() {
-        match letter {
+    for character in text.chars() {
+        match character {
             '"' => out.push_str("\\\""),
             '\\' => out.push_str("\\\\"),
             '\n' => out.push_str("\\n"),
@@ -240,10 +249,10 @@ fn write_text(text: &str, out: &mut String) {
 }
 
 /// Printable by YAML 1.2 section 5.1, and neither a line break of YAML 1.1 nor a byte order mark nor a noncharacter.
-fn is_printable(letter: char) -> bool {
-    let code = u32::from(letter);
+fn is_printable(character: char) -> bool {
+    let code = u32::from(character);
     let breaks = matches!(code, 0x85 | 0x2028 | 0x2029 | 0xfeff);
-    !letter.is_control() && !breaks && code & 0xfffe != 0xfffe
+    !character.is_control() && !breaks && code & 0xfffe != 0xfffe
 }
 
 #[cfg(test)]
@@ -254,7 +263,7 @@ mod tests {
     use super::*;
 
     fn yaml(value: &Value) -> String {
-        of_json(&value.to_string()).expect("JSON has a form in YAML")
+        from_json(&value.to_string()).expect("JSON has a form in YAML")
     }
 
     /// Read by a parser that is none of ours.
@@ -263,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_document_is_in_block_style_and_keeps_its_order() {
+    fn document_uses_block_style_and_keeps_order() {
         let json = "{\"namespace\":\"/teams/payments\",\"value\":{\"b\":[1,{\"c\":[],\"d\":[[true]]}],\"a\":{}},\
                     \"type\":\"json\",\"requestId\":null}";
         let expected = "\
@@ -278,11 +287,11 @@ value:
 type: json
 requestId: null
 ";
-        assert_eq!(of_json(json).as_deref(), Some(expected));
+        assert_eq!(from_json(json).as_deref(), Some(expected));
     }
 
     #[test]
-    fn strings_that_some_yaml_takes_for_something_else_are_quoted() {
+    fn ambiguous_strings_are_quoted() {
         for text in [
             "",
             "no",
@@ -357,7 +366,7 @@ requestId: null
     }
 
     #[test]
-    fn numbers_are_numbers_in_both_versions_of_yaml() {
+    fn numbers_are_valid_in_both_yaml_versions() {
         for (json, yaml) in [
             ("1000", "1000\n"),
             ("-0.5", "-0.5\n"),
@@ -369,12 +378,12 @@ requestId: null
             ("null", "null\n"),
             ("18446744073709551615", "18446744073709551615\n"),
         ] {
-            assert_eq!(of_json(json).as_deref(), Some(yaml));
+            assert_eq!(from_json(json).as_deref(), Some(yaml));
         }
     }
 
     #[test]
-    fn a_name_too_long_for_a_line_is_written_as_an_explicit_one() {
+    fn long_key_uses_explicit_key_syntax() {
         let document = json!({"n".repeat(5_000): {"inner": [1, 2]}, "é".repeat(300): [[1], {}], "short": 1});
         let written = yaml(&document);
         assert!(written.starts_with("? "), "{}", &written[..10]);
@@ -382,10 +391,10 @@ requestId: null
     }
 
     #[test]
-    fn nesting_does_not_make_a_document_many_times_larger() {
+    fn deep_nesting_does_not_inflate_output() {
         let (deep, items) = (60, vec!["1"; 10_000].join(","));
         let json = format!("{}{items}{}", "[".repeat(deep), "]".repeat(deep));
-        let written = of_json(&json).expect("JSON has a form in YAML");
+        let written = from_json(&json).expect("JSON has a form in YAML");
         assert!(
             written.len() < 2 * json.len(),
             "{} bytes of {}",
@@ -399,8 +408,8 @@ requestId: null
     }
 
     #[test]
-    fn what_is_not_json_has_no_form() {
-        assert_eq!(of_json("{"), None);
+    fn invalid_json_returns_none() {
+        assert_eq!(from_json("{"), None);
     }
 
     fn documents() -> impl Strategy<Value = Value> {
@@ -426,7 +435,7 @@ requestId: null
 
     proptest! {
         #[test]
-        fn another_parser_reads_the_same_document(document in documents()) {
+        fn output_round_trips_through_independent_parser(document in documents()) {
             let written = yaml(&document);
             prop_assert_eq!(read_back(&written), document, "{}", written);
         }

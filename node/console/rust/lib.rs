@@ -17,33 +17,33 @@ pub const PREFIX: &str = "/ui/";
 
 /// Name, content and gzip copy of each built file.
 const FILES: &[(&str, &[u8], &[u8])] = include!(concat!(env!("OUT_DIR"), "/files.rs"));
-const PAGE: &str = "index.html";
+const INDEX_PAGE: &str = "index.html";
 /// Stands in the page for the nonce that lets libraries add styles.
-const NONCE: &str = "__CSP_NONCE__";
+const NONCE_PLACEHOLDER: &str = "__CSP_NONCE__";
 
 /// The response to a `GET` of `path`. Any path outside [`PREFIX`] redirects to it.
 pub fn respond(path: &str, headers: &HeaderMap, login: &Login) -> Response<Bytes> {
     let response = match path.strip_prefix(PREFIX) {
         None => Some(redirect(PREFIX)),
         Some("config.json") => serde_json::to_vec(login).ok().and_then(|json| {
-            let builder = builder("config.json", "no-store", login, None);
+            let builder = response_builder("config.json", "no-store", login, None);
             builder.body(json.into()).ok()
         }),
-        Some(name) => match find(name).filter(|_| name != PAGE) {
-            Some(found) => file(name, found, headers, login),
-            None if name.starts_with("assets/") => Some(empty(StatusCode::NOT_FOUND)),
+        Some(name) => match find_file(name).filter(|_| name != INDEX_PAGE) {
+            Some(found) => file_response(name, found, headers, login),
+            None if name.starts_with("assets/") => Some(empty_response(StatusCode::NOT_FOUND)),
             // Every view has a URL of its own.
-            None => page(login),
+            None => index_response(login),
         },
     };
-    response.unwrap_or_else(|| empty(StatusCode::INTERNAL_SERVER_ERROR))
+    response.unwrap_or_else(|| empty_response(StatusCode::INTERNAL_SERVER_ERROR))
 }
 
 /// A redirect that browsers do not cache.
 pub fn redirect(location: &str) -> Response<Bytes> {
     let builder = Response::builder().status(StatusCode::FOUND).header(LOCATION, location);
     let response = builder.header(CACHE_CONTROL, "no-store").body(Bytes::new());
-    response.unwrap_or_else(|_| empty(StatusCode::INTERNAL_SERVER_ERROR))
+    response.unwrap_or_else(|_| empty_response(StatusCode::INTERNAL_SERVER_ERROR))
 }
 
 /// The `Host` header, if it names the loopback. A site whose DNS name resolves to the loopback sends its own name.
@@ -55,7 +55,7 @@ pub fn loopback_host(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// A file, and its gzip copy if there is one.
-fn find(name: &str) -> Option<(Bytes, Option<Bytes>)> {
+fn find_file(name: &str) -> Option<(Bytes, Option<Bytes>)> {
     // Lets the console be developed without compiling Rust.
     if cfg!(debug_assertions)
         && let Some(directory) = std::env::var_os("CONFMAN_CONSOLE_DIR")
@@ -68,15 +68,17 @@ fn find(name: &str) -> Option<(Bytes, Option<Bytes>)> {
     Some((Bytes::from_static(plain), Some(Bytes::from_static(gzip))))
 }
 
-fn page(login: &Login) -> Option<Response<Bytes>> {
+fn index_response(login: &Login) -> Option<Response<Bytes>> {
     let mut random = [0; 16];
     getrandom::fill(&mut random).ok()?;
     let nonce = hex::encode(random);
-    let page = String::from_utf8_lossy(&find(PAGE)?.0).replace(NONCE, &nonce);
-    builder(PAGE, "no-store", login, Some(&nonce)).body(page.into()).ok()
+    let page = String::from_utf8_lossy(&find_file(INDEX_PAGE)?.0).replace(NONCE_PLACEHOLDER, &nonce);
+    response_builder(INDEX_PAGE, "no-store", login, Some(&nonce))
+        .body(page.into())
+        .ok()
 }
 
-fn file(
+fn file_response(
     name: &str,
     (plain, gzip): (Bytes, Option<Bytes>),
     headers: &HeaderMap,
@@ -88,7 +90,7 @@ fn file(
     } else {
         "no-cache"
     };
-    let builder = builder(name, caching, login, None).header(VARY, "Accept-Encoding");
+    let builder = response_builder(name, caching, login, None).header(VARY, "Accept-Encoding");
     match gzip.filter(|gzip| gzip.len() < plain.len() && accepts_gzip(headers)) {
         Some(gzip) => builder.header(CONTENT_ENCODING, "gzip").body(gzip).ok(),
         None => builder.body(plain).ok(),
@@ -111,7 +113,7 @@ pub fn accepts_gzip(headers: &HeaderMap) -> bool {
     })
 }
 
-fn builder(name: &str, caching: &str, login: &Login, nonce: Option<&str>) -> Builder {
+fn response_builder(name: &str, caching: &str, login: &Login, nonce: Option<&str>) -> Builder {
     let nonce = nonce.map(|nonce| format!(" 'nonce-{nonce}'")).unwrap_or_default();
     let origins: String = login.origins().flat_map(|origin| [" ", origin]).collect();
     let policy = format!(
@@ -141,7 +143,7 @@ fn media_type(name: &str) -> &'static str {
     }
 }
 
-fn empty(status: StatusCode) -> Response<Bytes> {
+fn empty_response(status: StatusCode) -> Response<Bytes> {
     let mut response = Response::new(Bytes::new());
     *response.status_mut() = status;
     response
@@ -167,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn every_view_gets_the_page_with_a_new_nonce() {
+    fn every_view_serves_index_with_fresh_nonce() {
         let get = |path| respond(path, &HeaderMap::new(), &login("https://id.example/realms/a"));
         let nonces = ["/ui/", "/ui/browse/app.v1"].map(|path| {
             let response = get(path);
@@ -184,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn an_issuer_cannot_widen_the_policy() {
+    fn issuer_url_cannot_widen_content_security_policy() {
         for issuer in ["https://a;script-src", "https://*", "https://a,b", "http://a"] {
             let origins: Vec<_> = login(issuer).origins().map(str::to_owned).collect();
             assert_eq!(origins, ["https://token.example:8443"], "{issuer}");
@@ -208,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn only_names_of_the_loopback_are_the_loopback() {
+    fn loopback_host_accepts_only_loopback_names() {
         for host in ["127.0.0.1:80", "localhost", "[::1]:8080", "[::1]"] {
             assert_eq!(loopback_host(&headers(HOST, host)), Some(host));
         }

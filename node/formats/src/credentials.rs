@@ -4,7 +4,7 @@ use crate::decode::{decode, guess_charset};
 use crate::tree::{Node, Value};
 
 /// The last word of a name that holds a credential.
-const NAMES: [&str; 10] = [
+const CREDENTIAL_WORDS: [&str; 10] = [
     "apikey",
     "credentials",
     "pass",
@@ -17,7 +17,7 @@ const NAMES: [&str; 10] = [
     "token",
 ];
 /// The word before `key` in such a name.
-const KEYS: [&str; 11] = [
+const KEY_QUALIFIERS: [&str; 11] = [
     "access",
     "account",
     "api",
@@ -31,7 +31,7 @@ const KEYS: [&str; 11] = [
     "signing",
 ];
 /// Prefixes of well-known tokens, with the least length of a whole one.
-const TOKENS: [(&str, usize); 16] = [
+const TOKEN_PREFIXES: [(&str, usize); 16] = [
     ("AKIA", 20),
     ("ASIA", 20),
     ("AIza", 39),
@@ -54,30 +54,30 @@ const TOKENS: [(&str, usize); 16] = [
 ///
 /// Settings inside the text are checked too, as in a connection string or a whole file.
 pub fn find_credential(name: &str, text: &str) -> Option<usize> {
-    if is_named(name, text) {
+    if is_credential_by_name(name, text) {
         return Some(1);
     }
-    let has_one = |line: &str| {
+    let has_credential = |line: &str| {
         let is_word = |character: char| character.is_ascii_alphanumeric() || "_-.".contains(character);
         line.contains("PRIVATE KEY-----")
             || line.split(|character| !is_word(character)).any(is_token)
             || line.split("://").skip(1).any(has_password)
-            || line.split([';', '&', ',', '?']).any(is_setting)
+            || line.split([';', '&', ',', '?']).any(is_credential_setting)
     };
-    text.lines().position(has_one).map(|index| index + 1)
+    text.lines().position(has_credential).map(|index| index + 1)
 }
 
 /// The line of the first credential in the value of `name`.
-pub(crate) fn find_in(name: &str, node: &Node) -> Option<usize> {
+pub(crate) fn find_in_node(name: &str, node: &Node) -> Option<usize> {
     if let Value::Map(members) = &node.value {
         // An environment variable as Kubernetes and Helm charts list it.
-        let variable = || find_in_scalar(node.member("name")?.value.written()?, node.member("value")?);
-        return variable().or_else(|| members.iter().find_map(|(name, member)| find_in(name, member)));
+        let variable = || find_in_scalar(node.member("name")?.value.scalar_text()?, node.member("value")?);
+        return variable().or_else(|| members.iter().find_map(|(name, member)| find_in_node(name, member)));
     }
     if let Value::List(items) = &node.value {
         // A long name is not split into words again for each item.
         let name = &name[name.ceil_char_boundary(name.len().saturating_sub(64))..];
-        return items.iter().find_map(|item| find_in(name, item));
+        return items.iter().find_map(|item| find_in_node(name, item));
     }
     find_in_scalar(name, node)
 }
@@ -87,30 +87,31 @@ fn find_in_scalar(name: &str, node: &Node) -> Option<usize> {
         // Latin-1 and UTF-16 files are kept as binary, which hides nothing.
         find_credential(name, &decode(bytes, Some(guess_charset(bytes)?)).ok()?.text)?
     } else {
-        find_credential(name, node.value.written()?)?
+        find_credential(name, node.value.scalar_text()?)?
     };
     Some(if node.line == 0 { line } else { node.line })
 }
 
-fn is_named(name: &str, value: &str) -> bool {
-    let words = words(name);
+fn is_credential_by_name(name: &str, value: &str) -> bool {
+    let words = split_words(name);
     let is_secret = match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
         // nginx names upstreams so.
         [.., "proxy" | "fastcgi" | "grpc", "pass"] | [] => false,
-        [.., before, "key"] => KEYS.contains(before),
+        [.., before, "key"] => KEY_QUALIFIERS.contains(before),
         [.., "secret", "key", "base"] => true,
-        [.., last] => NAMES.contains(last) || last.ends_with("password"),
+        [.., last] => CREDENTIAL_WORDS.contains(last) || last.ends_with("password"),
     };
     is_secret && !is_placeholder(value)
 }
 
 /// The words of `DB_PASSWORD`, `db.password` or `dbPassword`, in lower case.
-fn words(name: &str) -> Vec<String> {
+fn split_words(name: &str) -> Vec<String> {
     let (mut words, mut previous) = (Vec::<String>::new(), ' ');
     for character in name.chars() {
         if character.is_ascii_alphabetic() {
-            let goes_on = previous.is_ascii_alphabetic() && !(previous.is_lowercase() && character.is_uppercase());
-            match words.last_mut().filter(|_| goes_on) {
+            let continues_word =
+                previous.is_ascii_alphabetic() && !(previous.is_lowercase() && character.is_uppercase());
+            match words.last_mut().filter(|_| continues_word) {
                 Some(word) => word.push(character.to_ascii_lowercase()),
                 None => words.push(character.to_ascii_lowercase().to_string()),
             }
@@ -122,7 +123,7 @@ fn words(name: &str) -> Vec<String> {
 
 /// Whether a value is absent, a switch, a reference to a secret, or encrypted.
 fn is_placeholder(value: &str) -> bool {
-    const STARTS: [&str; 14] = [
+    const PREFIXES: [&str; 14] = [
         "${",
         "$(",
         "{{",
@@ -144,7 +145,7 @@ fn is_placeholder(value: &str) -> bool {
     let value = value.trim();
     let is_variable = |name: &str| name.chars().all(|it| it.is_ascii_uppercase() || it == '_');
     value.len() < 3
-        || STARTS.iter().any(|start| value.starts_with(start))
+        || PREFIXES.iter().any(|start| value.starts_with(start))
         || WORDS.iter().any(|word| value.eq_ignore_ascii_case(word))
         || value.strip_prefix('$').is_some_and(is_variable)
         || value.starts_with("http://")
@@ -153,7 +154,7 @@ fn is_placeholder(value: &str) -> bool {
 
 fn is_token(word: &str) -> bool {
     let matches = |(prefix, length): &(&str, usize)| word.starts_with(prefix) && word.len() >= *length;
-    TOKENS.iter().any(matches) && word.contains(|character: char| character.is_ascii_digit())
+    TOKEN_PREFIXES.iter().any(matches) && word.contains(|character: char| character.is_ascii_digit())
 }
 
 /// Whether what follows the `://` of a URL starts with `user:password@`.
@@ -164,7 +165,7 @@ fn has_password(rest: &str) -> bool {
 }
 
 /// Whether `text` is `name=value` or `name: value` with a credential.
-fn is_setting(text: &str) -> bool {
+fn is_credential_setting(text: &str) -> bool {
     let separator = text
         .find('=')
         .into_iter()
@@ -178,7 +179,7 @@ fn is_setting(text: &str) -> bool {
         // Prose, such as "Enter your password: we never share it", is not a setting.
         let name = text[..at].trim().trim_start_matches(['#', '-', '{', ' ']);
         let name = name.strip_prefix("export ").unwrap_or(name);
-        !name.contains(' ') && is_named(name, value)
+        !name.contains(' ') && is_credential_by_name(name, value)
     })
 }
 
@@ -207,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn placeholders_and_other_settings_are_not_credentials() {
+    fn placeholders_and_ordinary_settings_are_not_credentials() {
         for (name, text) in [
             ("DB_PASSWORD", ""),
             ("REDIS_PASSWORD", "null"),

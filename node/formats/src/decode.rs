@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
-use crate::lines::Lines;
+use crate::lines::LineIndex;
 
 /// Text, and how it was encoded.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,13 +35,13 @@ pub enum DecodeError {
 ///
 /// Labels are those of the WHATWG Encoding Standard, so `iso-8859-1` is its superset windows-1252.
 pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Decoded<'b>, DecodeError> {
-    let labelled = charset.map(|label| labelled(label, bytes)).transpose();
+    let labelled = charset.map(|label| encoding_for_label(label, bytes)).transpose();
     // The mark of UTF-32LE starts with that of UTF-16LE.
     if let Some(rest) = bytes.strip_prefix(b"\xff\xfe\0\0") {
-        return utf32(rest, "UTF-32LE", u32::from_le_bytes);
+        return decode_utf32(rest, "UTF-32LE", u32::from_le_bytes);
     }
     if let Some(rest) = bytes.strip_prefix(b"\0\0\xfe\xff") {
-        return utf32(rest, "UTF-32BE", u32::from_be_bytes);
+        return decode_utf32(rest, "UTF-32BE", u32::from_be_bytes);
     }
     let (encoding, mark) = match Encoding::for_bom(bytes) {
         Some(marked) => marked,
@@ -52,7 +52,7 @@ pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Decoded<'b>,
     let text = encoding.decode_without_bom_handling_and_without_replacement(bytes);
     text.map(|text| Decoded { text, encoding: name }).ok_or_else(|| {
         let (lossy, _) = encoding.decode_without_bom_handling(bytes);
-        let line = Lines::of(&lossy).at(lossy.find('\u{fffd}').unwrap_or_default());
+        let line = LineIndex::new(&lossy).line_at(lossy.find('\u{fffd}').unwrap_or_default());
         DecodeError::Malformed { encoding: name, line }
     })
 }
@@ -77,7 +77,7 @@ pub fn guess_charset(bytes: &[u8]) -> Option<&'static str> {
     (!text.contains(is_binary)).then_some(charset)
 }
 
-fn labelled(label: &str, bytes: &[u8]) -> Result<&'static Encoding, DecodeError> {
+fn encoding_for_label(label: &str, bytes: &[u8]) -> Result<&'static Encoding, DecodeError> {
     match label.trim().to_ascii_lowercase().as_str() {
         // Senders that say ASCII and send more mean UTF-8.
         "ascii" | "us-ascii" => Ok(UTF_8),
@@ -89,11 +89,15 @@ fn labelled(label: &str, bytes: &[u8]) -> Result<&'static Encoding, DecodeError>
     }
 }
 
-fn utf32(bytes: &[u8], encoding: &'static str, unit: fn([u8; 4]) -> u32) -> Result<Decoded<'static>, DecodeError> {
+fn decode_utf32(
+    bytes: &[u8],
+    encoding: &'static str,
+    unit: fn([u8; 4]) -> u32,
+) -> Result<Decoded<'static>, DecodeError> {
     let mut text = String::new();
     for chunk in bytes.chunks(4) {
         let Some(character) = chunk.try_into().ok().map(unit).and_then(char::from_u32) else {
-            let line = Lines::of(&text).at(text.len());
+            let line = LineIndex::new(&text).line_at(text.len());
             return Err(DecodeError::Malformed { encoding, line });
         };
         text.push(character);
@@ -107,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_byte_order_mark_wins_over_the_label() {
+    fn byte_order_mark_overrides_charset_label() {
         for (bytes, charset) in [
             (&b"h\xc3\xbc"[..], None),
             (b"\xef\xbb\xbfh\xc3\xbc", Some("latin1")),
@@ -124,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_bytes_are_refused_with_their_line() {
+    fn invalid_bytes_are_rejected_with_line_number() {
         let (encoding, line) = ("UTF-8", 2);
         assert_eq!(
             decode(b"a\r\nb\xfc", None),

@@ -14,8 +14,8 @@ use serde_json::{Map, Value, json};
 pub use self::ini::to_ini;
 pub use self::toml::to_toml;
 use crate::flatten::Flattening;
-use crate::read::consul::folder_of;
-use crate::write::flat;
+use crate::read::consul::normalize_folder;
+use crate::write::to_flat_text;
 
 /// Keys and their values.
 pub type Values = BTreeMap<ConfigKey, ConfigValue>;
@@ -57,7 +57,7 @@ pub fn to_document(values: &Values, flattening: Option<Flattening<'_>>) -> Resul
 
 /// The input of `consul kv import`, with keys below the folder `prefix`. A `separator` in a key starts a subfolder.
 pub fn to_consul(values: &Values, prefix: &str, separator: Option<&str>) -> Value {
-    let folder = folder_of(prefix);
+    let folder = normalize_folder(prefix);
     let entries = values.iter().map(|(key, value)| {
         let name = separator.map_or_else(|| key.to_string(), |separator| key.as_str().replace(separator, "/"));
         json!({"key": format!("{folder}{name}"), "flags": 0, "value": STANDARD.encode(value.canonical_bytes())})
@@ -85,7 +85,7 @@ pub fn to_config_map(values: &Values, name: &str) -> Result<Value, ExportError> 
         } else {
             "data"
         };
-        manifest[field][key] = flat(value).into();
+        manifest[field][key] = to_flat_text(value).into();
     }
     Ok(manifest)
 }

@@ -23,21 +23,21 @@ impl Flattening<'_> {
     pub(crate) fn flatten(self, members: Members, report: &mut Report) -> Members {
         let (mut flat, mut message) = (Members::new(), None);
         for (name, node) in members {
-            self.check(&name, node.line, &mut message);
-            self.add(name, node, &mut flat, &mut message, report);
+            self.check_separator(&name, node.line, &mut message);
+            self.flatten_node(name, node, &mut flat, &mut message, report);
         }
-        report.add_any(message);
+        report.add_if_some(message);
         flat
     }
 
-    fn check(self, name: &str, line: usize, message: &mut Option<Message>) {
+    fn check_separator(self, name: &str, line: usize, message: &mut Option<Message>) {
         if message.is_none() && format!("{name}{}", self.separator).find(self.separator) != Some(name.len()) {
             let text = "a name contains the separator, so a nested export splits it";
             *message = Some(
                 Message::note(text)
-                    .at(line)
-                    .of(name)
-                    .ask("flatten", "chooses another separator"),
+                    .at_line(line)
+                    .for_key(name)
+                    .suggest_option("flatten", "chooses another separator"),
             );
         }
     }
@@ -52,11 +52,18 @@ impl Flattening<'_> {
             "kept as one object, because {:?} cannot be part of a key",
             excerpt(inner)
         );
-        report.add(Message::warning(text).at(node.line).of(name));
+        report.add(Message::warning(text).at_line(node.line).for_key(name));
         false
     }
 
-    fn add(self, name: String, node: Node, flat: &mut Members, message: &mut Option<Message>, report: &mut Report) {
+    fn flatten_node(
+        self,
+        name: String,
+        node: Node,
+        flat: &mut Members,
+        message: &mut Option<Message>,
+        report: &mut Report,
+    ) {
         // The import is refused then, so the rest is not worth making.
         let is_within_limits = name.len() <= ConfigKey::MAX_BYTES && flat.len() <= limits::KEYS;
         let (separator, Node { line, value }) = (self.separator, node);
@@ -65,8 +72,8 @@ impl Flattening<'_> {
                 if is_within_limits && !members.is_empty() && self.can_split(&name, &members, report) =>
             {
                 for (inner, member) in members {
-                    self.check(&inner, member.line, message);
-                    self.add(format!("{name}{separator}{inner}"), member, flat, message, report);
+                    self.check_separator(&inner, member.line, message);
+                    self.flatten_node(format!("{name}{separator}{inner}"), member, flat, message, report);
                 }
             }
             Value::List(items) if is_within_limits && !items.is_empty() && self.arrays != Arrays::Keep => {
@@ -75,14 +82,14 @@ impl Flattening<'_> {
                         Arrays::Brackets => format!("{name}[{index}]"),
                         Arrays::Index | Arrays::Keep => format!("{name}{separator}{index}"),
                     };
-                    self.add(joined, item, flat, message, report);
+                    self.flatten_node(joined, item, flat, message, report);
                 }
             }
             leaf @ (Value::Null
             | Value::Bool(_)
             | Value::Number(_)
             | Value::Text(_)
-            | Value::Switch(..)
+            | Value::YamlBool(..)
             | Value::Date(_)
             | Value::Bytes(_)
             | Value::List(_)
@@ -92,18 +99,20 @@ impl Flattening<'_> {
 
     /// The inverse of flattening. Fails with a key that has both a value and keys below it.
     pub(crate) fn nest(self, flat: &Map<String, Json>) -> Result<Map<String, Json>, String> {
-        let paths = flat.iter().map(|(key, value)| (key.as_str(), self.split(key), value));
+        let paths = flat
+            .iter()
+            .map(|(key, value)| (key.as_str(), self.split_key(key), value));
         self.group(paths.collect(), 0)
     }
 
-    fn split(self, key: &str) -> Vec<&str> {
+    fn split_key(self, key: &str) -> Vec<&str> {
         let mut path = Vec::new();
         for mut name in key.split(self.separator) {
             let at = path.len();
             while let Some(open) = name
                 .rfind('[')
                 .filter(|open| self.arrays == Arrays::Brackets && *open > 0)
-                && self.index(&name[open..]).is_some()
+                && self.parse_index(&name[open..]).is_some()
             {
                 path.insert(at, &name[open..]);
                 name = &name[..open];
@@ -113,7 +122,7 @@ impl Flattening<'_> {
         path
     }
 
-    fn index(self, name: &str) -> Option<usize> {
+    fn parse_index(self, name: &str) -> Option<usize> {
         let digits = match self.arrays {
             Arrays::Keep => return None,
             Arrays::Brackets => name.strip_prefix('[')?.strip_suffix(']')?,
@@ -138,12 +147,12 @@ impl Flattening<'_> {
     }
 
     fn array_or_object(self, members: Map<String, Json>) -> Json {
-        let is_item = |name: &String| self.index(name).is_some_and(|index| index < members.len());
+        let is_item = |name: &String| self.parse_index(name).is_some_and(|index| index < members.len());
         if !members.keys().all(is_item) {
             return Json::Object(members);
         }
         let mut items: Vec<_> = members.into_iter().collect();
-        items.sort_by_key(|(name, _)| self.index(name));
+        items.sort_by_key(|(name, _)| self.parse_index(name));
         items.into_iter().map(|(_, item)| item).collect()
     }
 }

@@ -31,12 +31,14 @@ pub(crate) fn base_name(path: &str) -> &str {
 
 impl Format {
     /// The format that a file name stands for, also with a suffix: `.env.local`, `APP.JSON`, `app.yml.dist`.
-    pub fn of_file(path: &str) -> Option<Self> {
+    pub fn from_file_name(path: &str) -> Option<Self> {
         let name = base_name(path);
         let ends = name.rmatch_indices('.').map(|(at, _)| at);
         let mut names = std::iter::once(name).chain(ends.map(|end| &name[..end]));
         let is_dotenv = ["env.", ".env-", ".env_"].iter().any(|start| name.starts_with(start));
-        names.find_map(Self::of_extension).or(is_dotenv.then_some(Self::Dotenv))
+        names
+            .find_map(Self::from_extension)
+            .or(is_dotenv.then_some(Self::Dotenv))
     }
 
     /// Whether it has numbers and booleans. All values of the others are text.
@@ -50,7 +52,7 @@ impl Format {
     }
 
     /// The format that the last extension of `file_name` stands for, in any case.
-    pub(crate) fn of_extension(file_name: &str) -> Option<Self> {
+    pub(crate) fn from_extension(file_name: &str) -> Option<Self> {
         match file_name.rsplit_once('.')?.1.to_ascii_lowercase().as_str() {
             "env" => Some(Self::Dotenv),
             "properties" => Some(Self::Properties),

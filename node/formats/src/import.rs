@@ -11,7 +11,7 @@ use crate::limits;
 use crate::message::{Message, Report, Severity};
 use crate::options::{Credentials, Options};
 use crate::parse::{Source, parse};
-use crate::resolve::{Resolver, replaces};
+use crate::resolve::{Resolver, should_replace_duplicate};
 use crate::tree::{Node, Value};
 
 /// The value of an imported key.
@@ -27,7 +27,7 @@ pub struct Entry {
 
 /// The result of an import.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Imported {
+pub struct ImportResult {
     /// The keys; none if there is an error.
     pub entries: BTreeMap<ConfigKey, Entry>,
     /// The keys that were left out as credentials.
@@ -38,7 +38,7 @@ pub struct Imported {
     pub messages: Vec<Message>,
 }
 
-impl Imported {
+impl ImportResult {
     /// Whether nothing can be imported.
     pub fn has_errors(&self) -> bool {
         self.messages.iter().any(|message| message.severity == Severity::Error)
@@ -46,12 +46,12 @@ impl Imported {
 }
 
 /// Reads `sources`. Time and memory are bounded by [`limits`].
-pub fn import(sources: &[Source<'_>], options: &Options) -> Imported {
+pub fn import(sources: &[Source<'_>], options: &Options) -> ImportResult {
     let mut importer = Importer {
         options,
         report: Report::default(),
-        imported: Imported::default(),
-        places: BTreeMap::new(),
+        imported: ImportResult::default(),
+        locations: BTreeMap::new(),
     };
     for source in sources {
         source.name.clone_into(&mut importer.report.file);
@@ -73,9 +73,9 @@ pub fn import(sources: &[Source<'_>], options: &Options) -> Imported {
 struct Importer<'a> {
     options: &'a Options,
     report: Report,
-    imported: Imported,
+    imported: ImportResult,
     /// Where each key was found.
-    places: BTreeMap<ConfigKey, String>,
+    locations: BTreeMap<ConfigKey, String>,
 }
 
 impl Importer<'_> {
@@ -87,14 +87,14 @@ impl Importer<'_> {
         }
         let too_many = || {
             let text = format!("there are more than {} keys, the limit of one request", limits::KEYS);
-            Message::error(text).or_raw()
+            Message::error(text).suggest_raw()
         };
         if members.len() > limits::KEYS {
             return Err(too_many());
         }
         for (name, node) in members {
-            if let Err(message) = self.add(&name, &node, format) {
-                self.report.add(message.at(node.line).of(&name));
+            if let Err(message) = self.add_entry(&name, &node, format) {
+                self.report.add(message.at_line(node.line).for_key(&name));
             }
             if self.imported.entries.len() + self.imported.skipped.len() > limits::KEYS {
                 return Err(too_many());
@@ -103,38 +103,38 @@ impl Importer<'_> {
         Ok(())
     }
 
-    fn add(&mut self, name: &str, node: &Node, format: Format) -> Result<(), Message> {
+    fn add_entry(&mut self, name: &str, node: &Node, format: Format) -> Result<(), Message> {
         let key = ConfigKey::parse(name).map_err(|error| {
             let message = Message::error(format!("this name cannot be a key: {error}"));
             match format {
                 Format::Raw | Format::Consul | Format::ConfigMap => message,
                 Format::Json | Format::Yaml | Format::Toml | Format::Ini | Format::Dotenv | Format::Properties => {
                     message
-                        .ask("key", "makes the parsed file the value of one key")
-                        .or_raw()
+                        .suggest_option("key", "makes the parsed file the value of one key")
+                        .suggest_raw()
                 }
             }
         })?;
-        let credential = credentials::find_in(name, node);
+        let credential = credentials::find_in_node(name, node);
         match (credential, self.options.credentials) {
             (None, _) | (_, Some(Credentials::Allow)) => {}
             (Some(line), Some(Credentials::Skip)) => {
                 let message = Message::warning("left out, because it seems to hold a credential");
-                self.report.add(message.at(line).of(name));
+                self.report.add(message.at_line(line).for_key(name));
                 self.imported.skipped.insert(key);
                 return Ok(());
             }
             (Some(line), None) => {
                 let message =
                     Message::error("this looks like a credential, which reviewers and the history would show")
-                        .fix("credentials", "skip", "leaves such keys out")
-                        .fix("credentials", "allow", "imports them");
+                        .suggest("credentials", "skip", "leaves such keys out")
+                        .suggest("credentials", "allow", "imports them");
                 let message = if matches!(node.value, Value::Map(_)) {
-                    message.ask("flatten", "makes it a key of its own, to skip only that")
+                    message.suggest_option("flatten", "makes it a key of its own, to skip only that")
                 } else {
                     message
                 };
-                self.report.add(message.at(line).of(name));
+                self.report.add(message.at_line(line).for_key(name));
             }
         }
         let is_credential = credential.is_some();
@@ -145,18 +145,19 @@ impl Importer<'_> {
             report: &mut self.report,
         };
         let value = resolver
-            .value(node)
+            .resolve(node)
             .map_err(|error| Message::error(error.to_string()))?;
-        if let (Some(earlier), Some(place)) = (self.imported.entries.get(&key), self.places.get(&key))
-            && (earlier.value == value || !replaces(name, node.line, place, self.options, &mut self.report))
+        if let (Some(earlier), Some(location)) = (self.imported.entries.get(&key), self.locations.get(&key))
+            && (earlier.value == value
+                || !should_replace_duplicate(name, node.line, location, self.options, &mut self.report))
         {
             return Ok(());
         }
-        let place = match node.line {
+        let location = match node.line {
             0 => self.report.file.clone(),
             line => format!("{}:{line}", self.report.file),
         };
-        self.places.insert(key.clone(), place);
+        self.locations.insert(key.clone(), location);
         let entry = Entry {
             value,
             format,

@@ -1,10 +1,10 @@
 //! Line numbers of byte offsets.
 
 /// Where each line of a text starts. A line ends with LF, CRLF or CR.
-pub(crate) struct Lines(Vec<usize>);
+pub(crate) struct LineIndex(Vec<usize>);
 
-impl Lines {
-    pub(crate) fn of(text: &str) -> Self {
+impl LineIndex {
+    pub(crate) fn new(text: &str) -> Self {
         let bytes = text.as_bytes();
         let is_end = |at: &usize| bytes[*at] == b'\n' || (bytes[*at] == b'\r' && bytes.get(at + 1) != Some(&b'\n'));
         let starts = (0..bytes.len()).filter(is_end).map(|at| at + 1);
@@ -12,7 +12,7 @@ impl Lines {
     }
 
     /// The line of the byte at `offset`, from 1.
-    pub(crate) fn at(&self, offset: usize) -> usize {
+    pub(crate) fn line_at(&self, offset: usize) -> usize {
         self.0.partition_point(|start| *start <= offset)
     }
 }

@@ -68,36 +68,36 @@ impl Message {
     }
 
     /// At `line`; 0 stands for the whole file.
-    pub(crate) fn at(self, line: usize) -> Self {
+    pub(crate) fn at_line(self, line: usize) -> Self {
         let line = (line > 0).then_some(line);
         Self { line, ..self }
     }
 
-    pub(crate) fn of(self, key: &str) -> Self {
+    pub(crate) fn for_key(self, key: &str) -> Self {
         let key = Some(excerpt(key));
         Self { key, ..self }
     }
 
-    pub(crate) fn fix(mut self, option: &'static str, value: &'static str, effect: &'static str) -> Self {
+    pub(crate) fn suggest(mut self, option: &'static str, value: &'static str, effect: &'static str) -> Self {
         let value = Some(value);
         self.fixes.push(Fix { option, value, effect });
         self
     }
 
-    pub(crate) fn ask(mut self, option: &'static str, effect: &'static str) -> Self {
+    pub(crate) fn suggest_option(mut self, option: &'static str, effect: &'static str) -> Self {
         let value = None;
         self.fixes.push(Fix { option, value, effect });
         self
     }
 
-    pub(crate) fn or_raw(self) -> Self {
-        self.fix("format", "raw", "keeps the whole file as one key")
+    pub(crate) fn suggest_raw(self) -> Self {
+        self.suggest("format", "raw", "keeps the whole file as one key")
     }
 }
 
 impl From<SyntaxError> for Message {
     fn from(error: SyntaxError) -> Self {
-        Self::error(error.message).at(error.line)
+        Self::error(error.message).at_line(error.line)
     }
 }
 
@@ -128,7 +128,7 @@ impl Report {
         }
     }
 
-    pub(crate) fn add_any(&mut self, message: Option<Message>) {
+    pub(crate) fn add_if_some(&mut self, message: Option<Message>) {
         if let Some(message) = message {
             self.add(message);
         }

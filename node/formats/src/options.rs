@@ -104,7 +104,7 @@ impl Options {
     /// Sets the option `name`, or says what its value must be.
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
         match name {
-            "format" => self.format = Some(choice(value)?),
+            "format" => self.format = Some(parse_choice(value)?),
             "charset" => self.charset = Some(value.to_owned()),
             "document" => {
                 let numbers = value.split(',').map(str::parse).collect::<Result<_, _>>();
@@ -112,20 +112,20 @@ impl Options {
             }
             "key" => self.key = Some(ConfigKey::parse(value).map_err(|error| error.to_string())?),
             "flatten" => self.flatten = Some(separator(value)?),
-            "arrays" => self.arrays = choice(value)?,
+            "arrays" => self.arrays = parse_choice(value)?,
             "prefix" => self.prefix = Some(value.to_owned()),
-            "duplicates" => self.duplicates = Some(choice(value)?),
-            "numbers" => self.numbers = Some(choice(value)?),
-            "booleans" => self.booleans = Some(choice(value)?),
-            "quotes" => self.quotes = Some(choice(value)?),
-            "credentials" => self.credentials = Some(choice(value)?),
+            "duplicates" => self.duplicates = Some(parse_choice(value)?),
+            "numbers" => self.numbers = Some(parse_choice(value)?),
+            "booleans" => self.booleans = Some(parse_choice(value)?),
+            "quotes" => self.quotes = Some(parse_choice(value)?),
+            "credentials" => self.credentials = Some(parse_choice(value)?),
             _ => return Err("is not an option".to_owned()),
         }
         Ok(())
     }
 }
 
-fn choice<T: FromStr + VariantNames>(value: &str) -> Result<T, String> {
+fn parse_choice<T: FromStr + VariantNames>(value: &str) -> Result<T, String> {
     let wrong = |_| format!("must be one of {}", T::VARIANTS.join(", "));
     value.parse().map_err(wrong)
 }

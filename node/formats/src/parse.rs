@@ -34,17 +34,23 @@ pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report)
             limits::FILE_BYTES
         )));
     }
-    let named = || source.key.map(|_| Format::Raw).or_else(|| Format::of_file(source.name));
+    let named = || {
+        source
+            .key
+            .map(|_| Format::Raw)
+            .or_else(|| Format::from_file_name(source.name))
+    };
     let format = options.format.or_else(named);
     if format == Some(Format::Raw) {
-        return Ok((Format::Raw, raw(source, options, report)?));
+        return Ok((Format::Raw, read_raw(source, options, report)?));
     }
-    let text = text(source.bytes, format, options, report)?;
-    let format = format.map_or_else(|| sniff(&text), Ok)?;
-    let Some(mut document) = choose(documents(&text, format, options, report)?, options, report)? else {
+    let text = read_text(source.bytes, format, options, report)?;
+    let format = format.map_or_else(|| sniff_format(&text), Ok)?;
+    let Some(mut document) = select_documents(parse_documents(&text, format, options, report)?, options, report)?
+    else {
         return Ok((format, Members::new()));
     };
-    let format = refine(format, &document, options);
+    let format = refine_format(format, &document, options);
     if format == Format::Consul {
         return Ok((format, consul::members(&document, options, report)?));
     }
@@ -52,14 +58,16 @@ pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report)
         return Ok((format, config_map::members(&document)?));
     }
     if format.is_typed() {
-        report.add_any(check_order(&document));
+        report.add_if_some(check_order(&document));
     }
     if let Some(key) = &options.key {
         document.value = Value::Map(vec![(key.to_string(), document.clone())]);
     }
     let Value::Map(members) = document.value else {
-        let message = Message::error("the top level is not an object, so it has no keys").at(document.line);
-        return Err(message.ask("key", "makes it the value of one key").or_raw());
+        let message = Message::error("the top level is not an object, so it has no keys").at_line(document.line);
+        return Err(message
+            .suggest_option("key", "makes it the value of one key")
+            .suggest_raw());
     };
     let Some(separator) = options.flatten.as_deref().filter(|_| format.is_nested()) else {
         return Ok((format, members));
@@ -69,51 +77,53 @@ pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report)
 }
 
 /// The whole file as one member.
-fn raw(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<Members, Message> {
+fn read_raw(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<Members, Message> {
     let name = options.key.as_ref().map(ConfigKey::as_str).or(source.key);
     let name = name.or_else(|| Some(base_name(source.name)).filter(|name| !matches!(*name, "" | "-")));
-    let name = name.ok_or_else(|| Message::error("the file has no name").ask("key", "names the key"))?;
-    let is_config = Format::of_file(source.name).or_else(|| Format::of_file(name)).is_some();
+    let name = name.ok_or_else(|| Message::error("the file has no name").suggest_option("key", "names the key"))?;
+    let is_config = Format::from_file_name(source.name)
+        .or_else(|| Format::from_file_name(name))
+        .is_some();
     let value = if options.charset.is_some() {
-        Value::Text(decoded(source.bytes, options.charset.as_deref())?.into_owned())
+        Value::Text(decode_or_report(source.bytes, options.charset.as_deref())?.into_owned())
     } else {
         // Other files, such as CSV for Excel, may need their byte-order mark.
         let unmarked = source.bytes.strip_prefix(b"\xef\xbb\xbf").filter(|_| is_config);
-        Value::of_bytes(unmarked.unwrap_or(source.bytes).to_vec())
+        Value::from_bytes(unmarked.unwrap_or(source.bytes).to_vec())
     };
     if let Value::Text(text) = &value {
         if let Err(error) = check_syntax(name, text) {
             let text = format!("the file does not parse: {}", error.message);
-            report.add(Message::warning(text).at(error.line));
+            report.add(Message::warning(text).at_line(error.line));
         }
     } else if let Some(charset) = guess_charset(source.bytes) {
         let text = format!("the file seems to be {charset} text; it is kept as binary, which reviewers cannot read");
-        report.add(Message::warning(text).fix("charset", charset, "converts it to UTF-8 text"));
+        report.add(Message::warning(text).suggest("charset", charset, "converts it to UTF-8 text"));
     }
     Ok(vec![(name.to_owned(), Node::new(0, value))])
 }
 
-fn decoded<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b, str>, Message> {
+fn decode_or_report<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b, str>, Message> {
     decode(bytes, charset).map(|decoded| decoded.text).map_err(|error| {
-        let message = Message::error(error.to_string()).ask("charset", "names the encoding");
+        let message = Message::error(error.to_string()).suggest_option("charset", "names the encoding");
         match error {
             DecodeError::UnknownCharset(_) => message,
-            DecodeError::Malformed { line, .. } => message.at(line).or_raw(),
+            DecodeError::Malformed { line, .. } => message.at_line(line).suggest_raw(),
         }
     })
 }
 
 /// The text of a file, with LF for line ends.
-fn text(bytes: &[u8], format: Option<Format>, options: &Options, report: &mut Report) -> Result<String, Message> {
+fn read_text(bytes: &[u8], format: Option<Format>, options: &Options, report: &mut Report) -> Result<String, Message> {
     let guessed = guess_charset(bytes).filter(|_| options.charset.is_none());
-    let text = decoded(bytes, options.charset.as_deref().or(guessed))?;
+    let text = decode_or_report(bytes, options.charset.as_deref().or(guessed))?;
     if text.contains('\0') {
-        return Err(Message::error("the file is not text").or_raw());
+        return Err(Message::error("the file is not text").suggest_raw());
     }
     if guessed == Some("Latin-1") && format != Some(Format::Properties) {
         let line = text.lines().position(|line| !line.is_ascii()).map_or(0, |at| at + 1);
-        let message = Message::warning("the file is not UTF-8, and is read as Latin-1 (windows-1252)").at(line);
-        report.add(message.ask("charset", "names the encoding"));
+        let message = Message::warning("the file is not UTF-8, and is read as Latin-1 (windows-1252)").at_line(line);
+        report.add(message.suggest_option("charset", "names the encoding"));
     }
     // In a dotenv file whose own lines end with LF, a CR between quotes is part of the value.
     let has_bare_lf = text.matches('\n').count() > text.matches("\r\n").count();
@@ -124,9 +134,9 @@ fn text(bytes: &[u8], format: Option<Format>, options: &Options, report: &mut Re
 }
 
 /// The format of a file whose name does not tell, where its content leaves no doubt.
-fn sniff(text: &str) -> Result<Format, Message> {
+fn sniff_format(text: &str) -> Result<Format, Message> {
     let start = text.trim_start();
-    if start.starts_with('{') || (start.starts_with(['[', '/']) && syntax::json(text).is_ok()) {
+    if start.starts_with('{') || (start.starts_with(['[', '/']) && syntax::parse_json(text).is_ok()) {
         return Ok(Format::Json);
     }
     if ["---", "%YAML", "apiVersion:"]
@@ -137,11 +147,11 @@ fn sniff(text: &str) -> Result<Format, Message> {
     }
     let message = Message::error("the file name does not tell the format");
     Err(message
-        .ask("format", "names it: dotenv, properties, json, yaml, toml or ini")
-        .or_raw())
+        .suggest_option("format", "names it: dotenv, properties, json, yaml, toml or ini")
+        .suggest_raw())
 }
 
-fn documents(text: &str, format: Format, options: &Options, report: &mut Report) -> Result<Vec<Node>, Message> {
+fn parse_documents(text: &str, format: Format, options: &Options, report: &mut Report) -> Result<Vec<Node>, Message> {
     let documents = match format {
         Format::Dotenv => return dotenv::read(text, options.quotes, report).map(|document| vec![document]),
         Format::Properties => properties::read(text, options.quotes, report),
@@ -151,11 +161,11 @@ fn documents(text: &str, format: Format, options: &Options, report: &mut Report)
         Format::Toml => toml::read(text).map(|document| vec![document]),
         Format::Raw => Ok(Vec::new()),
     };
-    documents.map_err(|error| Message::from(error).or_raw())
+    documents.map_err(|error| Message::from(error).suggest_raw())
 }
 
 /// The only document, or the chosen ones merged.
-fn choose(documents: Vec<Node>, options: &Options, report: &mut Report) -> Result<Option<Node>, Message> {
+fn select_documents(documents: Vec<Node>, options: &Options, report: &mut Report) -> Result<Option<Node>, Message> {
     let mut numbers: Vec<usize> = options.documents.iter().map(|number| number.get()).collect();
     let count = documents.len();
     if numbers.is_empty() && count > 1 {
@@ -165,10 +175,10 @@ fn choose(documents: Vec<Node>, options: &Options, report: &mut Report) -> Resul
             lines.join(", ")
         );
         return Err(Message::error(text)
-            .at(documents[1].line)
-            .or_raw()
-            .fix("document", "1", "imports the first")
-            .fix("document", "1,2", "merges these in order, as Spring does for a profile"));
+            .at_line(documents[1].line)
+            .suggest_raw()
+            .suggest("document", "1", "imports the first")
+            .suggest("document", "1,2", "merges these in order, as Spring does for a profile"));
     }
     if numbers.len() > limits::DOCUMENTS {
         return Err(Message::error(format!(
@@ -201,7 +211,7 @@ fn choose(documents: Vec<Node>, options: &Options, report: &mut Report) -> Resul
 }
 
 /// Recognises Consul exports and Kubernetes manifests, whose own members nobody wants as keys.
-fn refine(format: Format, document: &Node, options: &Options) -> Format {
+fn refine_format(format: Format, document: &Node, options: &Options) -> Format {
     if options.key.is_some() || !matches!(format, Format::Json | Format::Yaml) {
         format
     } else if consul::is_export(document) {

@@ -23,8 +23,8 @@ pub(crate) fn deduplicate(node: &mut Node, options: &Options, report: &mut Repor
                 unique.push((name, member));
                 continue;
             };
-            let place = format!("line {}", earlier.line);
-            if *earlier != member && replaces(&name, member.line, &place, options, report) {
+            let location = format!("line {}", earlier.line);
+            if *earlier != member && should_replace_duplicate(&name, member.line, &location, options, report) {
                 *earlier = member;
             }
         }
@@ -33,12 +33,18 @@ pub(crate) fn deduplicate(node: &mut Node, options: &Options, report: &mut Repor
 }
 
 /// Whether a second value of `name` replaces the different one at `earlier`.
-pub(crate) fn replaces(name: &str, line: usize, earlier: &str, options: &Options, report: &mut Report) -> bool {
+pub(crate) fn should_replace_duplicate(
+    name: &str,
+    line: usize,
+    earlier: &str,
+    options: &Options,
+    report: &mut Report,
+) -> bool {
     if options.duplicates.is_none() {
         let message = Message::error(format!("duplicate key, with another value than in {earlier}"))
-            .fix("duplicates", "last", "takes the last value")
-            .fix("duplicates", "first", "takes the first value");
-        report.add(message.at(line).of(name));
+            .suggest("duplicates", "last", "takes the last value")
+            .suggest("duplicates", "first", "takes the first value");
+        report.add(message.at_line(line).for_key(name));
     }
     options.duplicates == Some(Duplicates::Last)
 }
@@ -67,11 +73,11 @@ pub(crate) fn check_order(document: &Node) -> Option<Message> {
     let text = "member order is not kept: members are sorted by name";
     let message = match first_unsorted(document, &is_pattern) {
         Some(line) => {
-            Message::warning(format!("{text}, which matters if these patterns are matched in order")).at(line)
+            Message::warning(format!("{text}, which matters if these patterns are matched in order")).at_line(line)
         }
-        None => Message::note(text).at(first_unsorted(document, &|_| true)?),
+        None => Message::note(text).at_line(first_unsorted(document, &|_| true)?),
     };
-    Some(message.or_raw())
+    Some(message.suggest_raw())
 }
 
 /// The line of the first member that is out of order in an object with a name that `matters`.
@@ -99,51 +105,51 @@ pub(crate) struct Resolver<'a> {
 }
 
 impl Resolver<'_> {
-    pub(crate) fn value(&mut self, node: &Node) -> Result<ConfigValue, ValueError> {
+    pub(crate) fn resolve(&mut self, node: &Node) -> Result<ConfigValue, ValueError> {
         if let Value::Bytes(bytes) = &node.value {
             return ConfigValue::from_bytes(bytes.clone());
         }
         let mut json = String::new();
-        self.write(node, &mut json);
+        self.write_json(node, &mut json);
         ConfigValue::from_json_text(&json)
     }
 
-    fn write(&mut self, node: &Node, out: &mut String) {
+    fn write_json(&mut self, node: &Node, out: &mut String) {
         match &node.value {
             // Bytes are only ever a whole value.
             Value::Null | Value::Bytes(_) => out.push_str("null"),
             Value::Bool(value) => out.push_str(&value.to_string()),
-            Value::Text(text) => out.push_str(&quoted(text)),
-            Value::Number(number) => out.push_str(&self.number(number, node.line)),
-            Value::Switch(text, value) => out.push_str(&self.switch(text, *value, node.line)),
+            Value::Text(text) => out.push_str(&json_string(text)),
+            Value::Number(number) => out.push_str(&self.resolve_number(number, node.line)),
+            Value::YamlBool(text, value) => out.push_str(&self.resolve_yaml_bool(text, *value, node.line)),
             Value::Date(text) => {
-                self.say(Message::warning("the date or time is kept as text"), node.line);
-                out.push_str(&quoted(text));
+                self.report_at(Message::warning("the date or time is kept as text"), node.line);
+                out.push_str(&json_string(text));
             }
             Value::List(items) => {
                 out.push('[');
                 for (position, item) in items.iter().enumerate() {
                     out.push_str(if position > 0 { "," } else { "" });
-                    self.write(item, out);
+                    self.write_json(item, out);
                 }
                 out.push(']');
             }
             Value::Map(members) => {
                 out.push('{');
                 for (position, (name, member)) in members.iter().enumerate() {
-                    out.extend([if position > 0 { "," } else { "" }, &quoted(name), ":"]);
-                    self.write(member, out);
+                    out.extend([if position > 0 { "," } else { "" }, &json_string(name), ":"]);
+                    self.write_json(member, out);
                 }
                 out.push('}');
             }
         }
     }
 
-    fn say(&mut self, message: Message, line: usize) {
-        self.report.add(message.at(line).of(self.key));
+    fn report_at(&mut self, message: Message, line: usize) {
+        self.report.add(message.at_line(line).for_key(self.key));
     }
 
-    fn switch(&mut self, text: &str, value: bool, line: usize) -> String {
+    fn resolve_yaml_bool(&mut self, text: &str, value: bool, line: usize) -> String {
         match self.options.booleans {
             Some(Booleans::Boolean) => return value.to_string(),
             Some(Booleans::Text) => {}
@@ -151,24 +157,24 @@ impl Resolver<'_> {
                 let found =
                     format!("{text} is read as text, as in YAML 1.2; Spring, Helm and PyYAML read it as {value}");
                 let message = Message::warning(found)
-                    .fix("booleans", "boolean", "reads yes, no, on and off as booleans")
-                    .fix("booleans", "text", "keeps them as text");
-                self.say(message, line);
+                    .suggest("booleans", "boolean", "reads yes, no, on and off as booleans")
+                    .suggest("booleans", "text", "keeps them as text");
+                self.report_at(message, line);
             }
         }
-        quoted(text)
+        json_string(text)
     }
 
-    fn number(&mut self, number: &Number, line: usize) -> String {
-        let (text, chosen) = (quoted(&number.written), self.options.numbers);
+    fn resolve_number(&mut self, number: &Number, line: usize) -> String {
+        let (text, chosen) = (json_string(&number.written), self.options.numbers);
         let is_secret = self.is_secret;
         let shown = |digits: &str| if is_secret { "***".to_owned() } else { excerpt(digits) };
         let written = shown(&number.written);
-        let as_text = |message: Message| message.fix("numbers", "text", "keeps such numbers as text, as written");
+        let as_text = |message: Message| message.suggest("numbers", "text", "keeps such numbers as text, as written");
         let Some(canonical) = number.json.as_deref().and_then(|json| canonical_json_text(json).ok()) else {
             if chosen != Some(Numbers::Text) {
                 let found = format!("{written} is kept as text, because a JSON number cannot hold it exactly");
-                self.say(as_text(Message::warning(found)), line);
+                self.report_at(as_text(Message::warning(found)), line);
             }
             return text;
         };
@@ -190,14 +196,14 @@ impl Resolver<'_> {
                 (Message::warning(found), text)
             }
         };
-        self.say(
-            as_text(message).fix("numbers", "number", "reads them as decimal numbers"),
+        self.report_at(
+            as_text(message).suggest("numbers", "number", "reads them as decimal numbers"),
             line,
         );
         value
     }
 }
 
-pub(crate) fn quoted(text: &str) -> String {
+pub(crate) fn json_string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }

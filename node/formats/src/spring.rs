@@ -20,11 +20,11 @@ use confman_api::spring::{SpringPropertySource, SpringTarget};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::ConfigValue;
 
-use self::files::Kind;
-use self::flatten::{Flattener, Properties, Unreadable};
-pub use self::locks::Locks;
+use self::files::KeyKind;
+use self::flatten::{FlattenError, Flattener, Properties};
+pub use self::locks::FinalLocks;
 pub use self::merge::ChangedProperties;
-use self::name::Name;
+use self::name::PropertyName;
 
 /// A namespace and its own keys.
 #[derive(Clone, Debug)]
@@ -93,7 +93,7 @@ impl SpringError {
 }
 
 /// The properties of one key, or of one document of a file.
-struct Part<'l> {
+struct PropertyGroup<'l> {
     layer: &'l Layer,
     key: &'l Key,
     /// The number of the document, if the key is a file.
@@ -105,23 +105,23 @@ struct Part<'l> {
 /// The sources for `target`. Both `layers` and the result have the highest precedence first.
 pub fn property_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<SpringPropertySource>, SpringError> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
-    let mut parts = Vec::<Part<'_>>::new();
+    let mut groups = Vec::<PropertyGroup<'_>>::new();
     for layer in layers {
-        for part in parts_of(layer, target, &mut flattener)? {
+        for group in layer_groups(layer, target, &mut flattener)? {
             // As in Spring, a shared application-prod.yml beats an application's own files. It never beats a nearer key.
-            let yields = |other: &Part<'_>| {
+            let ranks_higher = |other: &PropertyGroup<'_>| {
                 let is_nearer_key = other.document.is_none() && other.layer.namespace != layer.namespace;
-                !part.is_profile_specific || other.is_profile_specific || is_nearer_key
+                !group.is_profile_specific || other.is_profile_specific || is_nearer_key
             };
-            let place = parts.iter().rposition(yields).map_or(0, |last| last + 1);
-            parts.insert(place, part);
+            let position = groups.iter().rposition(ranks_higher).map_or(0, |last| last + 1);
+            groups.insert(position, group);
         }
     }
-    enforce_final(&mut parts);
-    drop_hidden(&mut parts)?;
+    enforce_final(&mut groups);
+    drop_hidden(&mut groups)?;
     let mut sources = Vec::<SpringPropertySource>::new();
-    for part in parts.into_iter().filter(|part| !part.properties.is_empty()) {
-        let (name, source) = (source_name(&part, target), part.properties);
+    for group in groups.into_iter().filter(|group| !group.properties.is_empty()) {
+        let (name, source) = (source_name(&group, target), group.properties);
         match sources.last_mut().filter(|last| last.name == name) {
             Some(last) => {
                 for (name, value) in source {
@@ -135,90 +135,100 @@ pub fn property_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<S
 }
 
 /// Keys before files. Keys in reverse order, so that `server.port` takes precedence over the `port` in `server`.
-fn parts_of<'l>(
+fn layer_groups<'l>(
     layer: &'l Layer,
     target: &SpringTarget,
     flattener: &mut Flattener,
-) -> Result<Vec<Part<'l>>, SpringError> {
-    let mut keys: Vec<_> = layer.keys.iter().map(|key| (Kind::of(key, target), key)).collect();
+) -> Result<Vec<PropertyGroup<'l>>, SpringError> {
+    let mut keys: Vec<_> = layer
+        .keys
+        .iter()
+        .map(|key| (KeyKind::classify(key, target), key))
+        .collect();
     keys.sort_by_key(|(kind, _)| *kind);
-    let mut parts = Vec::new();
+    let mut groups = Vec::new();
     for (kind, key) in keys.into_iter().rev() {
-        let part = |document, is_for_profile: bool, properties| Part {
+        let group = |document, is_for_profile: bool, properties| PropertyGroup {
             layer,
             key,
             document,
             is_profile_specific: is_for_profile || layer.profile.is_some(),
             properties,
         };
-        let refuse = |error| match error {
-            Unreadable::TooLarge => SpringError::TooLarge,
+        let to_error = |error| match error {
+            FlattenError::TooLarge => SpringError::TooLarge,
             // Not even a line number of what the caller may not read.
-            Unreadable::Line(_) if !key.is_visible => hidden(layer, key),
-            Unreadable::Line(line) => SpringError::Malformed {
+            FlattenError::Line(_) if !key.is_visible => hidden_error(layer, key),
+            FlattenError::Line(line) => SpringError::Malformed {
                 path: layer.namespace.join(&key.name),
                 line,
             },
         };
         match kind {
-            Kind::InactiveFile => {}
-            Kind::File(file) => {
+            KeyKind::InactiveFile => {}
+            KeyKind::File(file) => {
                 let documents = file.active_documents(&key.value, &target.profiles, flattener);
-                let documents = documents.map_err(refuse)?.into_iter().rev();
-                parts.extend(documents.map(|(number, it)| part(Some(number), file.is_for_profile(), it)));
+                let documents = documents.map_err(to_error)?.into_iter().rev();
+                groups.extend(documents.map(|(number, it)| group(Some(number), file.is_for_profile(), it)));
             }
-            Kind::Property => parts.push(part(None, false, flattener.key(&key.name, &key.value).map_err(refuse)?)),
+            KeyKind::Property => groups.push(group(
+                None,
+                false,
+                flattener.flatten_key(&key.name, &key.value).map_err(to_error)?,
+            )),
         }
     }
-    Ok(parts)
+    Ok(groups)
 }
 
 /// Removes what would override a final key. Ordering the sources would not do: the client reorders them.
-fn enforce_final(parts: &mut [Part<'_>]) {
-    let layers: BTreeSet<_> = parts.iter().map(|part| &part.layer.namespace).collect();
+fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
+    let layers: BTreeSet<_> = groups.iter().map(|group| &group.layer.namespace).collect();
     // Ancestors sort first, so the highest final key wins.
     for namespace in layers {
-        let mut locks = Locks::default();
-        let own = parts.iter().filter(|part| part.layer.namespace == *namespace);
-        for part in own.filter(|part| part.key.is_final) {
-            locks.add(&part.key.name, &part.key.value, &part.properties);
+        let mut locks = FinalLocks::default();
+        let own = groups.iter().filter(|group| group.layer.namespace == *namespace);
+        for group in own.filter(|group| group.key.is_final) {
+            locks.add(&group.key.name, &group.key.value, &group.properties);
         }
         if locks.is_empty() {
             continue;
         }
-        for part in parts.iter_mut() {
-            let (place, key) = (&part.layer.namespace, part.key);
-            if place.is_below(namespace) {
-                let is_locked = |name: &str| locks.has_key(&key.name) || locks.covers(&Name::of(name));
-                part.properties.retain(|name, _| !is_locked(name));
-            } else if place == namespace && !key.is_final {
-                part.properties.retain(|name, _| !locks.has_property(&Name::of(name)));
+        for group in groups.iter_mut() {
+            let (group_namespace, key) = (&group.layer.namespace, group.key);
+            if group_namespace.is_below(namespace) {
+                let is_locked = |name: &str| locks.has_key(&key.name) || locks.covers(&PropertyName::parse(name));
+                group.properties.retain(|name, _| !is_locked(name));
+            } else if group_namespace == namespace && !key.is_final {
+                group
+                    .properties
+                    .retain(|name, _| !locks.has_property(&PropertyName::parse(name)));
             }
         }
     }
 }
 
 /// Removes the keys that the caller may not read. Fails if Spring would have used a property of one.
-fn drop_hidden(parts: &mut Vec<Part<'_>>) -> Result<(), SpringError> {
-    if parts.iter().all(|part| part.key.is_visible) {
+fn drop_hidden(groups: &mut Vec<PropertyGroup<'_>>) -> Result<(), SpringError> {
+    if groups.iter().all(|group| group.key.is_visible) {
         return Ok(());
     }
-    let mut taken = BTreeSet::new();
-    for part in parts.iter() {
+    let mut provided = BTreeSet::new();
+    for group in groups.iter() {
         // Spring takes a whole list from the first source that has it.
-        let names = part.properties.keys();
-        let mut names = names.map(|name| Name::of(name).outermost_list().to_owned());
-        if part.key.is_visible {
-            taken.extend(names);
-        } else if !names.all(|name| taken.contains(&name)) {
-            return Err(hidden(part.layer, part.key));
+        let names = group.properties.keys();
+        let mut names = names.map(|name| PropertyName::parse(name).outermost_list().to_owned());
+        if group.key.is_visible {
+            provided.extend(names);
+        } else if !names.all(|name| provided.contains(&name)) {
+            return Err(hidden_error(group.layer, group.key));
         }
     }
-    parts.retain(|part| part.key.is_visible);
+    groups.retain(|group| group.key.is_visible);
     Ok(())
 }
 
-fn hidden(layer: &Layer, key: &Key) -> SpringError {
+fn hidden_error(layer: &Layer, key: &Key) -> SpringError {
     SpringError::Hidden {
         namespace: layer.namespace.clone(),
         key: key.name.clone(),
@@ -227,13 +237,13 @@ fn hidden(layer: &Layer, key: &Key) -> SpringError {
 
 /// The client gives names a meaning. A source with `-PROFILE` in its name outranks the application's local files. It also asks
 /// for `default` before it knows its profiles, and a source of that answer replaces a later one of the same name.
-fn source_name(part: &Part<'_>, target: &SpringTarget) -> String {
-    let namespace = &part.layer.namespace;
-    let origin = match part.document {
-        Some(number) => format!("{} document {number}", namespace.join(&part.key.name)),
+fn source_name(group: &PropertyGroup<'_>, target: &SpringTarget) -> String {
+    let namespace = &group.layer.namespace;
+    let origin = match group.document {
+        Some(number) => format!("{} document {number}", namespace.join(&group.key.name)),
         None => namespace.to_string(),
     };
-    match &part.layer.profile {
+    match &group.layer.profile {
         Some(profile) => format!("{origin} (profile-{profile})"),
         None if target.profiles == ["default"] => format!("{origin} (no profile)"),
         None => origin,

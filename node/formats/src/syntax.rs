@@ -10,7 +10,7 @@ use toml_parser::lexer::TokenKind;
 
 use crate::format::Format;
 use crate::limits;
-use crate::lines::Lines;
+use crate::lines::LineIndex;
 
 /// Where and why a text does not parse.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -35,12 +35,12 @@ impl SyntaxError {
 /// and the number of values are limited, so time and memory are bounded.
 pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    match Format::of_extension(file_name) {
-        Some(Format::Json) => json(text)?
+    match Format::from_extension(file_name) {
+        Some(Format::Json) => parse_json(text)?
             .map(drop)
             .ok_or_else(|| SyntaxError::new(1, "there is no JSON value")),
         Some(Format::Yaml) => check_yaml(text),
-        Some(Format::Toml) => toml(text).map(drop),
+        Some(Format::Toml) => parse_toml(text).map(drop),
         Some(Format::Dotenv | Format::Properties | Format::Ini | Format::Consul | Format::ConfigMap | Format::Raw)
         | None => Ok(()),
     }
@@ -50,7 +50,7 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
 fn check_yaml(text: &str) -> Result<(), SyntaxError> {
     // For each open collection, if it is a mapping: its keys, and whether a key comes next.
     let mut open: Vec<Option<(BTreeSet<String>, bool)>> = Vec::new();
-    for event in yaml(text) {
+    for event in yaml_events(text) {
         let (event, span) = event?;
         if !event.is_node() {
             if matches!(event, Event::MappingEnd | Event::SequenceEnd) {
@@ -75,7 +75,7 @@ fn check_yaml(text: &str) -> Result<(), SyntaxError> {
 }
 
 /// The value of JSON with comments and trailing commas; none if there are only comments.
-pub(crate) fn json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, SyntaxError> {
+pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, SyntaxError> {
     check_json_size(text)?;
     let options = ParseOptions {
         allow_comments: true,
@@ -96,7 +96,10 @@ pub(crate) fn json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, S
             if let Some(first) = message.get_mut(..1) {
                 first.make_ascii_lowercase();
             }
-            Err(SyntaxError::new(Lines::of(text).at(error.range().start), message))
+            Err(SyntaxError::new(
+                LineIndex::new(text).line_at(error.range().start),
+                message,
+            ))
         }
     }
 }
@@ -120,7 +123,7 @@ fn check_json_size(text: &str) -> Result<(), SyntaxError> {
             | Token::Null => values += 1,
         }
         if values > limits::VALUES {
-            let line = Lines::of(text).at(scanner.token_start());
+            let line = LineIndex::new(text).line_at(scanner.token_start());
             return Err(SyntaxError::new(line, format!("more than {} values", limits::VALUES)));
         }
     }
@@ -128,18 +131,18 @@ fn check_json_size(text: &str) -> Result<(), SyntaxError> {
 }
 
 /// The events of a YAML stream. Stop at the first error.
-pub(crate) fn yaml(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), SyntaxError>> {
+pub(crate) fn yaml_events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), SyntaxError>> {
     let mut options = granit_parser::Options::default();
     options.set_emit_comments(false);
     let events = Parser::new_from_str_with_options(text, options);
     events.map(|event| event.map_err(|error| SyntaxError::new(error.marker().line(), error.info())))
 }
 
-pub(crate) fn toml(text: &str) -> Result<DeTable<'_>, SyntaxError> {
+pub(crate) fn parse_toml(text: &str) -> Result<DeTable<'_>, SyntaxError> {
     check_toml_size(text)?;
     DeTable::parse(text).map(toml::Spanned::into_inner).map_err(|error| {
         let offset = error.span().map_or(0, |span| span.start);
-        SyntaxError::new(Lines::of(text).at(offset), error.message())
+        SyntaxError::new(LineIndex::new(text).line_at(offset), error.message())
     })
 }
 
@@ -158,7 +161,10 @@ fn check_toml_size(text: &str) -> Result<(), SyntaxError> {
         } else {
             continue;
         };
-        return Err(SyntaxError::new(Lines::of(text).at(token.span().start()), message));
+        return Err(SyntaxError::new(
+            LineIndex::new(text).line_at(token.span().start()),
+            message,
+        ));
     }
     Ok(())
 }
@@ -168,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_applications_read_passes() {
+    fn valid_or_unchecked_files_pass() {
         for (name, text) in [
             ("app.yaml", "a: !Ref b\n---\nc: &c [1]\nd: *c\n"),
             ("app.yml", ""),
@@ -183,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_has_its_line() {
+    fn syntax_error_reports_line_number() {
         for (name, text, line) in [
             ("app.yaml", "a: 1\nb: c: d\n", 2),
             ("app.yaml", "a: 1\n---\nb: *c\n", 3),
@@ -201,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_whose_tree_would_be_huge_is_refused_before_it_is_parsed() {
+    fn oversized_text_is_rejected_before_parsing() {
         // None of these is closed, which only the parser would find.
         for (name, start, item, count, expected) in [
             ("a.toml", "a = [", "{a.b=1},", limits::TOML_TABLES / 2, "25000 tables"),
@@ -216,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn deep_nesting_is_an_error() {
+    fn deep_nesting_is_rejected() {
         for (name, start, level) in [
             ("a.json", "", "["),
             ("a.json", "", "{\"a\":"),

@@ -19,7 +19,7 @@ pub(crate) enum Value {
     Number(Box<Number>),
     Text(String),
     /// Text in YAML 1.2, and this boolean in YAML 1.1.
-    Switch(String, bool),
+    YamlBool(String, bool),
     /// A TOML date or time.
     Date(String),
     Bytes(Vec<u8>),
@@ -77,7 +77,7 @@ impl Value {
     }
 
     /// Text, or bytes if they are not text.
-    pub(crate) fn of_bytes(bytes: Vec<u8>) -> Self {
+    pub(crate) fn from_bytes(bytes: Vec<u8>) -> Self {
         if bytes.contains(&0) {
             return Self::Bytes(bytes);
         }
@@ -85,12 +85,12 @@ impl Value {
     }
 
     /// A scalar as it is written.
-    pub(crate) fn written(&self) -> Option<&str> {
+    pub(crate) fn scalar_text(&self) -> Option<&str> {
         match self {
             Self::Null => Some(""),
             Self::Bool(value) => Some(if *value { "true" } else { "false" }),
             Self::Number(number) => Some(&number.written),
-            Self::Text(text) | Self::Switch(text, _) | Self::Date(text) => Some(text),
+            Self::Text(text) | Self::YamlBool(text, _) | Self::Date(text) => Some(text),
             Self::Bytes(_) | Self::List(_) | Self::Map(_) => None,
         }
     }
@@ -102,7 +102,7 @@ pub(crate) struct Budget(usize);
 
 impl Budget {
     /// One more value, inside `depth` others.
-    pub(crate) fn take(&mut self, line: usize, depth: usize) -> Result<(), SyntaxError> {
+    pub(crate) fn count_value(&mut self, line: usize, depth: usize) -> Result<(), SyntaxError> {
         self.0 += 1;
         let message = if depth > limits::DEPTH {
             format!("nested deeper than {} levels", limits::DEPTH)

@@ -28,14 +28,14 @@ pub fn json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonError> 
     if serde_json::from_str::<serde::de::IgnoredAny>(text).is_err() {
         report.add(Message::warning("comments and trailing commas are dropped"));
     }
-    report.add_any(check_order(&document));
+    report.add_if_some(check_order(&document));
     let mut resolver = Resolver {
         key: "",
         is_secret: false,
         options: &options,
         report: &mut report,
     };
-    let value = resolver.value(&document);
+    let value = resolver.resolve(&document);
     let value = value.map_err(|error| JsonError::Lossy(error.to_string()))?;
     let messages = report.finish();
     match messages.iter().find(|message| message.severity == Severity::Error) {

@@ -13,6 +13,7 @@ use confman_core::ids::ConfigKey;
 use confman_core::value::ConfigValue;
 
 use self::dotenv::Dialect;
+pub use crate::compat::write::*;
 
 /// One key and its value.
 pub type Entry<'e> = (&'e ConfigKey, &'e ConfigValue);
@@ -85,14 +86,14 @@ impl RenderError {
 
 /// What a format made of some entries.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rendered<T> {
+pub struct RenderOutput<T> {
     /// Every entry that it can render.
     pub output: T,
     /// The others.
     pub omitted: Vec<RenderError>,
 }
 
-impl<T> Rendered<T> {
+impl<T> RenderOutput<T> {
     /// The output, unless an entry is missing from it.
     pub fn complete(self) -> Result<T, RenderError> {
         self.omitted.into_iter().next().map_or(Ok(self.output), Err)
@@ -124,12 +125,17 @@ impl Layout {
     pub fn check_value(self, key: &ConfigKey, value: &ConfigValue) -> Result<(), RenderError> {
         match self {
             Self::Files => Ok(()),
-            Self::Dotenv(dialect) => dialect.line(&dotenv::name_of(key.as_str()), (key, value)).map(drop),
+            Self::Dotenv(dialect) => dialect
+                .render_line(&dotenv::name_of(key.as_str()), (key, value))
+                .map(drop),
         }
     }
 
     /// Gives each entry its name, in the order given. Of keys that collide, the first gets it.
-    fn named<'e>(self, entries: impl IntoIterator<Item = Entry<'e>>) -> Vec<Result<(String, Entry<'e>), RenderError>> {
+    fn assign_names<'e>(
+        self,
+        entries: impl IntoIterator<Item = Entry<'e>>,
+    ) -> Vec<Result<(String, Entry<'e>), RenderError>> {
         let mut owners = BTreeMap::<String, &'e ConfigKey>::new();
         let mut named = Vec::new();
         for entry in entries {
@@ -148,12 +154,12 @@ impl Layout {
 
 /// The value in a flat format: text and references as they are, bytes and what is sealed in base64, everything else as
 /// compact JSON.
-pub fn flat(value: &ConfigValue) -> String {
+pub fn to_flat_text(value: &ConfigValue) -> String {
     value.json_string().map_or_else(|| value.to_json_text(), Into::into)
 }
 
 /// `key` with .NET's `:` as `__`, and each `[index]` of Spring as a segment after `separator`.
-fn without_sections(key: &str, separator: char) -> String {
+fn normalize_separators(key: &str, separator: char) -> String {
     let (mut name, mut rest) = (String::new(), key);
     while let Some((before, after)) = rest.split_once('[')
         && let Some((index, after)) = after.split_once(']')
@@ -177,7 +183,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_name_keeps_the_letters_and_the_start_of_its_key(key in r"[ab1_.:$ é\[\]-]{1,8}") {
+        fn name_keeps_alphanumerics_and_prefix_of_key(key in r"[ab1_.:$ é\[\]-]{1,8}") {
             let Ok(key) = ConfigKey::parse(&key) else { return Ok(()) };
             let letters = |text: &str| text.replace(|it: char| !it.is_ascii_alphanumeric(), "");
             let start = |text: &str| {

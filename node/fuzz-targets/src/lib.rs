@@ -57,7 +57,7 @@ pub fn path(bytes: &[u8]) {
         let path = target::key_path(&found.namespace, &found.key);
         assert_eq!(target::key(&path), Ok(found));
     }
-    let named = target::namespace(target::behind(text, "/api/v1/config"));
+    let named = target::namespace(target::strip_route_prefix(text, "/api/v1/config"));
     let refused = named.err().or(target::request_id(text).err());
     assert!(refused.is_none_or(|problem| problem.field.is_some() && problem.limit.is_some()));
 }
@@ -71,7 +71,7 @@ pub fn body(bytes: &[u8]) {
     };
     assert_eq!(canonical_json_text(&canonical).as_deref(), Ok(canonical.as_str()));
     assert_eq!(Json::parse(&canonical).map(|json| json.text), Some(canonical.as_str()));
-    assert!(yaml::of_json(&canonical).is_some());
+    assert!(yaml::from_json(&canonical).is_some());
     if let Ok(value) = ConfigValue::from_json_text(text) {
         let again = ConfigValue::from_json_text(&value.to_json_text());
         assert_eq!(again.as_ref(), Ok(&value));
@@ -135,12 +135,12 @@ pub fn diff(bytes: &[u8]) {
 pub fn cursor(bytes: &[u8]) {
     const QUERY: &str = "fingerprint1";
     let text = text(bytes);
-    if let Some(place) = cursor_form::read(text, QUERY) {
-        assert_eq!(cursor_form::write(QUERY, &place), text);
-        assert_eq!(cursor_form::read(text, "fingerprint2"), None);
+    if let Some(place) = cursor_form::decode(text, QUERY) {
+        assert_eq!(cursor_form::encode(QUERY, &place), text);
+        assert_eq!(cursor_form::decode(text, "fingerprint2"), None);
     }
-    let written = cursor_form::write(QUERY, text);
-    assert_eq!(cursor_form::read(&written, QUERY).as_deref(), Some(text));
+    let written = cursor_form::encode(QUERY, text);
+    assert_eq!(cursor_form::decode(&written, QUERY).as_deref(), Some(text));
 }
 
 /// A key of the right form is short, visible ASCII and has room for its randomness.

@@ -91,7 +91,7 @@ async fn enter(app: SharedApp, route: &'static Route, request: Request<Body>) ->
 async fn answer(app: SharedApp, route: &'static Route, observed: Observed, request: Request<Body>) -> Response<Body> {
     let uri = request.uri().clone();
     // Waiting for a change is not work: it has a bound of its own.
-    let limit = limits::REQUEST_TIME.time() + poll::longest_wait(route, &uri);
+    let limit = limits::REQUEST_TIME.duration() + poll::longest_wait(route, &uri);
     let mut waited = Duration::ZERO;
     let handled = handle(&app, route, observed.trace().clone(), request, &mut waited);
     let work = AssertUnwindSafe(handled).catch_unwind();

@@ -42,9 +42,9 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Read buffer of an HTTP/1 connection. Headers over [`limits::HEADER`] that fit it are refused with a problem.
 const BUFFER_BYTES: usize = 64 * 1024;
 /// How long a client may take nothing of an answer.
-const STANDSTILL: Duration = limits::STANDSTILL.time();
+const STANDSTILL: Duration = limits::STANDSTILL.duration();
 /// How long a connection may stay without a request.
-const IDLE: Duration = limits::HEADER_TIME.time();
+const IDLE: Duration = limits::HEADER_TIME.duration();
 /// How long a connection without a place may stay: the next one may find a place.
 const LATE: Duration = Duration::from_secs(5);
 

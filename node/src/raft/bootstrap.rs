@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman_api::internal::Initialise;
+use confman_api::internal::InitialiseRequest;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::causes::with_causes;
@@ -113,7 +113,7 @@ impl Bootstrap {
     }
 
     /// Bootstraps the cluster, or answers what came of it when it exists.
-    pub async fn initialise(&self, mut body: Initialise, origin: Origin) -> Result<Answered, Problem> {
+    pub async fn initialise(&self, mut body: InitialiseRequest, origin: Origin) -> Result<Answered, Problem> {
         let _turn = self.inner.one_at_a_time.lock().await;
         let known = self.inner.parts.state.cluster();
         self.check_cluster(&body, known.as_deref())?;
@@ -145,7 +145,7 @@ impl Bootstrap {
         self.propose(body, initial_version, origin).await
     }
 
-    fn check_cluster(&self, body: &Initialise, known: Option<&ClusterRecord>) -> Result<(), Problem> {
+    fn check_cluster(&self, body: &InitialiseRequest, known: Option<&ClusterRecord>) -> Result<(), Problem> {
         if let Some(cluster) = known
             && cluster.cluster_id != body.cluster_id
         {
@@ -221,7 +221,7 @@ impl Bootstrap {
     /// The ids of all members, this one's included, once every one of them agrees; and the cluster version that all support.
     async fn ask_everybody(
         &self,
-        body: &Initialise,
+        body: &InitialiseRequest,
         has_begun: bool,
     ) -> Result<(BTreeMap<NodeId, Member>, u16), Problem> {
         let token_sha256 = Bytes::copy_from_slice(&sha256(body.token.trim().as_bytes()));
@@ -262,7 +262,7 @@ impl Bootstrap {
     /// Writes the cluster's record; the state machine answers a repeat of the same like the first.
     async fn propose(
         &self,
-        body: Initialise,
+        body: InitialiseRequest,
         initial_version: Option<u16>,
         origin: Origin,
     ) -> Result<Answered, Problem> {
@@ -271,7 +271,7 @@ impl Bootstrap {
         let _ = leader
             .metrics(|metrics| metrics.current_leader.is_some(), "a first leader")
             .await;
-        let Initialise {
+        let InitialiseRequest {
             token: _,
             cluster_id,
             kubernetes_namespace,

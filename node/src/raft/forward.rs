@@ -23,8 +23,8 @@ use super::peers::Peers;
 /// The documented limits of a write.
 pub(crate) fn timeouts() -> Timeouts {
     Timeouts {
-        leader_wait: limits::LEADER_WAIT.time(),
-        commit: limits::WRITE_TIME.time(),
+        leader_wait: limits::LEADER_WAIT.duration(),
+        commit: limits::WRITE_TIME.duration(),
     }
 }
 

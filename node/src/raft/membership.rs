@@ -84,7 +84,7 @@ impl Membership {
                 Some((id, member)) => self.change_there(id, &member, ask, &by).await,
                 None => Err(MembershipError::NoLeader),
             };
-            match (tried, retry_after(began.elapsed(), limits::LEADER_WAIT.time())) {
+            match (tried, retry_after(began.elapsed(), limits::LEADER_WAIT.duration())) {
                 (Err(MembershipError::NoLeader), Some(pause)) => tokio::time::sleep(pause).await,
                 (tried, _) => return tried,
             }

@@ -175,7 +175,7 @@ impl Reader {
             if let Some(index) = self.ask_leader().await {
                 return Ok(index);
             }
-            let pause = retry_after(began.elapsed(), limits::LEADER_WAIT.time()).ok_or(ReadError::NoLeader)?;
+            let pause = retry_after(began.elapsed(), limits::LEADER_WAIT.duration()).ok_or(ReadError::NoLeader)?;
             await_change::<TypeConfig>(self.raft.server_metrics(), pause).await;
         }
     }
@@ -195,7 +195,7 @@ impl Reader {
             return Ok(());
         }
         let mut applied = self.state.watch_applied();
-        let limit = limits::INDEX_WAIT.time();
+        let limit = limits::INDEX_WAIT.duration();
         match timeout(limit, applied.wait_for(reached)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) | Err(_) => Err(ReadError::Lagging { index }),

@@ -1,7 +1,7 @@
 //! A cluster comes into being exactly once.
 
-use confman_api::client::{ClientError, CourierClient};
-use confman_api::internal::Initialise;
+use confman_api::client::{ClientError, OperatorClient};
+use confman_api::internal::InitialiseRequest;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::ids::ClusterId;
 use confman_core::outcome::{Outcome, Rejection};
@@ -19,7 +19,7 @@ fn problem(error: ClientError) -> Problem {
 }
 
 /// Asserts that bootstrapping with `body` is refused with a problem of this kind that names `field`.
-async fn assert_refused(courier: &CourierClient, body: &Initialise, kind: ProblemType, field: &str) {
+async fn assert_refused(courier: &OperatorClient, body: &InitialiseRequest, kind: ProblemType, field: &str) {
     let refused = problem(courier.initialise(body).await.expect_err("it is refused"));
     assert_eq!((refused.kind(), refused.field.as_deref()), (Some(kind), Some(field)));
 }

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use confman_api::client::{ClientError, CourierClient, CourierOptions};
-use confman_api::internal::{Initialise, MemberRole, NodeStatus, Recorded, StampKey};
+use confman_api::client::{ClientError, OperatorClient, OperatorClientOptions};
+use confman_api::internal::{CommandResponse, InitialiseRequest, MemberRole, NodeStatus, StampKey};
 use confman_core::access::Role;
 use confman_core::delegation::Delegations;
 use confman_core::identity::Identity;
@@ -155,7 +155,7 @@ impl Cluster {
     }
 
     /// Bootstraps the nodes that run, with what `change` does to the request, and waits until each is ready.
-    pub(crate) async fn ready(self, change: impl FnOnce(&mut Initialise)) -> Self {
+    pub(crate) async fn ready(self, change: impl FnOnce(&mut InitialiseRequest)) -> Self {
         let mut body = self.initialise();
         change(&mut body);
         self.bootstrap(&body).await;
@@ -166,7 +166,7 @@ impl Cluster {
     }
 
     /// Bootstraps like the operator: asks again until it is done.
-    pub(crate) async fn bootstrap(&self, body: &Initialise) -> Recorded<Outcome> {
+    pub(crate) async fn bootstrap(&self, body: &InitialiseRequest) -> CommandResponse<Outcome> {
         let courier = self.courier(0);
         eventually("the cluster is bootstrapped", async || courier.initialise(body).await).await
     }
@@ -189,8 +189,8 @@ impl Cluster {
         Call::new(Method::GET, url, None)
     }
 
-    pub(crate) fn initialise(&self) -> Initialise {
-        Initialise {
+    pub(crate) fn initialise(&self) -> InitialiseRequest {
+        InitialiseRequest {
             token: TOKEN.to_owned(),
             cluster_id: self.id.clone(),
             kubernetes_namespace: "confman".to_owned(),
@@ -333,28 +333,28 @@ impl Cluster {
     }
 
     /// A courier for one node.
-    pub(crate) fn courier(&self, index: u8) -> CourierClient {
+    pub(crate) fn courier(&self, index: u8) -> OperatorClient {
         self.courier_at(vec![self.internal_url(index)])
     }
 
     /// A courier for every node, as the operator has it.
-    pub(crate) fn courier_for_all(&self) -> CourierClient {
+    pub(crate) fn courier_for_all(&self) -> OperatorClient {
         let endpoints = (0..self.settings.nodes).map(|index| self.internal_url(index));
         self.courier_at(endpoints.collect())
     }
 
-    fn courier_at(&self, endpoints: Vec<String>) -> CourierClient {
+    fn courier_at(&self, endpoints: Vec<String>) -> OperatorClient {
         let identity = self
             .authority
             .issue(Holder::Courier, &self.id, IpAddr::V4(Ipv4Addr::LOCALHOST));
-        let options = CourierOptions {
+        let options = OperatorClientOptions {
             endpoints,
             ca_pem: self.authority.certificate().into_bytes(),
             certificate_pem: identity.certificate.into_bytes(),
             key_pem: identity.key.into_bytes(),
             timeout: Duration::from_secs(40),
         };
-        CourierClient::new(&options).expect("the client can be built")
+        OperatorClient::new(&options).expect("the client can be built")
     }
 
     pub(crate) async fn status(&self, index: u8) -> Result<NodeStatus, ClientError> {

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use confman_api::client::{
-    Client, ClientError, Credential, Login, LoginKey, LoginProvider, NewValue, Precondition, Session, WatchOptions,
-    Watched,
+    Client, ClientError, Credential, Login, LoginKey, LoginProvider, NewValue, Precondition, Session, WatchEvent,
+    WatchOptions,
 };
 use confman_api::problem::ProblemType;
 use confman_api::whoami::CredentialKind;
@@ -123,7 +123,7 @@ async fn login_token_is_bound_to_its_key_and_request_and_is_renewed() {
         values: false,
         from: None,
     });
-    assert!(matches!(watch.next().await, Ok(Watched::Ready(_))));
+    assert!(matches!(watch.next().await, Ok(WatchEvent::Ready(_))));
     ada.whoami().await.expect("the new login is kept");
     assert_eq!(provider.taken.load(Ordering::Relaxed), 1);
 }

@@ -13,7 +13,7 @@ use crate::writing::Dev;
 
 /// Asserts that `answer` says to come back, and that it took no time to find out.
 pub(crate) fn assert_sent_away(answer: &Answer, took: Duration) {
-    assert!(took < limits::LEADER_WAIT.time(), "{took:?}");
+    assert!(took < limits::LEADER_WAIT.duration(), "{took:?}");
     answer.assert_problem(ProblemType::Overloaded);
     assert_eq!((answer.status, answer.header("retry-after")), (503, "1"));
 }

@@ -1,6 +1,6 @@
 //! What the operator reads: the values of projected namespaces and of no other, numbers, and every change.
 
-use confman_api::client::Watched;
+use confman_api::client::WatchEvent;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::projection::{ProjectionFormat, ProjectionQuery};
 use confman_core::access::Role;
@@ -51,7 +51,7 @@ async fn the_courier_sees_every_change_and_how_a_namespace_stands() {
     let courier = cluster.courier(0);
     let mut watch = courier.watch(None);
     let first = watch.next().await.expect("it connects");
-    assert!(matches!(first, Watched::Ready(_)), "{first:?}");
+    assert!(matches!(first, WatchEvent::Ready(_)), "{first:?}");
     publish(&cluster, &courier, "request-1", "colour", "\"blue\"").await;
     let submission = cluster
         .stamper
@@ -59,7 +59,7 @@ async fn the_courier_sees_every_change_and_how_a_namespace_stands() {
     courier.submit(&submission).await.expect("ada may submit");
     let mut told = Vec::new();
     while told.len() < 4 {
-        if let Watched::Change(_, change) = watch.next().await.expect("it goes on") {
+        if let WatchEvent::Change(_, change) = watch.next().await.expect("it goes on") {
             assert!(change.value.is_none());
             told.push(serde_json::to_value(change.action).expect("an action is a text"));
         }
@@ -74,7 +74,7 @@ async fn the_courier_sees_every_change_and_how_a_namespace_stands() {
         ]
     );
     let path = NamespacePath::parse("/apps").expect("a path");
-    let standing = courier.standing(&path).await.expect("it is known");
+    let standing = courier.namespace_status(&path).await.expect("it is known");
     assert_eq!(
         (standing.keys, standing.pending_requests, standing.violations),
         (1, 1, None)

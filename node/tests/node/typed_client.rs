@@ -4,7 +4,8 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use confman_api::client::{
-    AuditOrder, AuditQuery, Client, ClientError, Governed, KeyFilter, NewValue, RequestFilter, RolledBack, WaitedChange,
+    AuditOrder, AuditQuery, Client, ClientError, GovernedResult, KeyFilter, LongPollChange, NewValue, RequestFilter,
+    RollbackResult,
 };
 use confman_api::cluster::MembershipState;
 use confman_api::config::MetaPatch;
@@ -92,10 +93,10 @@ async fn create(client: &Client, namespace: &NamespacePath, workflow: Option<Wor
     in_force(client.create_namespace(&body).await)
 }
 
-fn in_force<T>(answer: Result<Governed<T>, ClientError>) -> T {
+fn in_force<T>(answer: Result<GovernedResult<T>, ClientError>) -> T {
     match answer.expect("it is accepted") {
-        Governed::InForce(view) => view,
-        Governed::Pending(pending) => unreachable!("others decide {pending:?}"),
+        GovernedResult::InForce(view) => view,
+        GovernedResult::Pending(pending) => unreachable!("others decide {pending:?}"),
     }
 }
 
@@ -158,7 +159,7 @@ async fn what_people_decide_goes_through_the_typed_client() {
         to_version: 1,
         comment: Some("too fast".to_owned()),
     };
-    let RolledBack::Pending(request) = bob.roll_back(&shop, &rate, &back).await.expect("a request") else {
+    let RollbackResult::Pending(request) = bob.roll_back(&shop, &rate, &back).await.expect("a request") else {
         unreachable!("others decide a rollback here")
     };
     let approved = ada.approve(&request.id, request.digest, None).await.expect("approved");
@@ -218,15 +219,15 @@ async fn reads_in_every_form(program: &Client, tools: &NamespacePath, word: &Con
         .await
         .expect("an answer")
         .expect("it is there");
-    let text = program.represented_value(tools, word, Representation::Text).await;
+    let text = program.formatted_value(tools, word, Representation::Text).await;
     let text = text.expect("an answer").expect("it is there");
     assert_eq!(text.bytes, b"one");
     assert_eq!(text.media_type, Representation::Text.media_type());
     assert_eq!((text.version, text.digest), (view.version, view.digest));
     let form = Representation::Octets;
-    let seen = program.represented_effective_value(tools, word, form).await;
+    let seen = program.formatted_effective_value(tools, word, form).await;
     assert_eq!(seen.expect("an answer").expect("it is there").bytes, b"one");
-    let none = program.represented_value(tools, &key("none"), form).await;
+    let none = program.formatted_value(tools, &key("none"), form).await;
     assert!(none.expect("an answer").is_none());
     let form = ViewRepresentation::Properties;
     let file = program.effective_file(tools, form).await.expect("a file");
@@ -240,7 +241,7 @@ async fn reads_in_every_form(program: &Client, tools: &NamespacePath, word: &Con
     let waited = program.wait_for_keys(tools, &all, 1, Duration::from_secs(30)).await;
     let waited = waited.expect("something has changed");
     assert!(waited.index >= index);
-    let WaitedChange::Found(page) = waited.change else {
+    let LongPollChange::Found(page) = waited.change else {
         unreachable!("{:?}", waited.change)
     };
     assert_eq!(page.items.len(), 2);
@@ -269,8 +270,8 @@ async fn what_a_program_does_goes_through_the_typed_client() {
         description: Some(Some("a word".to_owned())),
         ..MetaPatch::default()
     };
-    let meta = in_force(program.describe(&tools, &word, &changes).await);
-    let read = program.description(&tools, &word).await.expect("an answer");
+    let meta = in_force(program.update_metadata(&tools, &word, &changes).await);
+    let read = program.metadata(&tools, &word).await.expect("an answer");
     assert_eq!(read.as_ref(), Some(&meta));
 
     let schema = json("{\"properties\":{\"retries\":{\"type\":\"integer\"}}}");
@@ -348,7 +349,7 @@ async fn admins_look_after_the_cluster_and_two_of_them_add_a_stamp_key() {
         public_key: public_key.as_bytes().to_vec(),
         not_after: Timestamp::from_millis(in_a_day),
     };
-    let Governed::Pending(pending) = ada.add_stamp_key(&key).await.expect("it may be asked for") else {
+    let GovernedResult::Pending(pending) = ada.add_stamp_key(&key).await.expect("it may be asked for") else {
         unreachable!("another admin decides")
     };
     assert!(ada.stamp_keys().await.expect("the keys").items.is_empty());
@@ -365,7 +366,7 @@ async fn admins_look_after_the_cluster_and_two_of_them_add_a_stamp_key() {
         std::slice::from_ref(&key)
     );
     let again = ada.add_stamp_key(&key).await.expect("it is there already");
-    assert_eq!(again, Governed::InForce(key));
+    assert_eq!(again, GovernedResult::InForce(key));
 
     let status = program.cluster_status().await.expect("the status");
     let [member] = status.members.as_slice() else {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_api::client::{Client, CourierClient, RequestFilter};
+use confman_api::client::{Client, OperatorClient, RequestFilter};
 use confman_api::listing::Paging;
 use confman_api::publish_request::PublishRequestItem;
 use confman_api::reading::ViewRepresentation;
@@ -210,7 +210,7 @@ async fn a_history_is_newest_first_and_tells_what_changed() {
 }
 
 /// `/apps` with approval, and four requests in it: published, rejected, pending, pending.
-async fn requests(cluster: &Cluster) -> CourierClient {
+async fn requests(cluster: &Cluster) -> OperatorClient {
     declare_apps(cluster).await;
     let courier = cluster.courier(0);
     publish(cluster, &courier, "r1", "colour", "{\"a\":1,\"b\":2}").await;

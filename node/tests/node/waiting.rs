@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_api::client::WaitedChange;
+use confman_api::client::LongPollChange;
 use confman_api::problem::ProblemType;
 use confman_core::ids::{ConfigKey, NamespacePath};
 
@@ -24,7 +24,7 @@ async fn a_waiting_read_answers_as_soon_as_its_key_has_changed() {
 
     let unchanged = wait(index, short).await.expect("an answer");
     assert!(
-        matches!(unchanged.change, WaitedChange::Unchanged) && unchanged.index >= index,
+        matches!(unchanged.change, LongPollChange::Unchanged) && unchanged.index >= index,
         "{unchanged:?}"
     );
     let waiting = tokio::spawn({
@@ -36,12 +36,12 @@ async fn a_waiting_read_answers_as_soon_as_its_key_has_changed() {
     let answer = waiting.await.expect("it ends").expect("an answer");
     assert!(answer.index >= changed, "{answer:?}");
     assert!(
-        matches!(&answer.change, WaitedChange::Found(view) if view.value.get() == "\"blue\""),
+        matches!(&answer.change, LongPollChange::Found(view) if view.value.get() == "\"blue\""),
         "{answer:?}"
     );
     // What has changed already is answered at once, and a listing waits for any of its keys.
     let at_once = wait(index, long).await.expect("an answer");
-    assert!(matches!(at_once.change, WaitedChange::Found(_)), "{at_once:?}");
+    assert!(matches!(at_once.change, LongPollChange::Found(_)), "{at_once:?}");
     let listed = |query: String| cluster.api(0).get(&format!("/config/apps{query}"));
     listed(format!("?wait=60s&index={index}")).await.assert_status(200);
     listed(format!("?wait=200ms&index={changed}")).await.assert_status(304);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use confman_api::client::{WatchOptions, Watched};
+use confman_api::client::{WatchEvent, WatchOptions};
 use confman_api::limits;
 use confman_api::watch::ChangeKind;
 use confman_core::access::Role;
@@ -238,7 +238,7 @@ async fn a_typed_watch_goes_on_on_another_node_when_its_own_dies() {
         from: None,
     });
     let first = watch.next().await.expect("it connects");
-    assert!(matches!(first, Watched::Ready(_)), "{first:?}");
+    assert!(matches!(first, WatchEvent::Ready(_)), "{first:?}");
     write(&cluster, leader, "colour", "before").await;
     let mut told = vec![change(watch.next().await)];
     cluster.kill(follower);
@@ -252,10 +252,10 @@ async fn a_typed_watch_goes_on_on_another_node_when_its_own_dies() {
 }
 
 /// The value of a change.
-fn change(watched: Result<Watched, confman_api::client::ClientError>) -> String {
+fn change(watched: Result<WatchEvent, confman_api::client::ClientError>) -> String {
     match watched.expect("the watch goes on") {
-        Watched::Change(_, change) => change.value.expect("a value").get().to_owned(),
-        other @ (Watched::Ready(_) | Watched::Reset(_)) => unreachable!("no change: {other:?}"),
+        WatchEvent::Change(_, change) => change.value.expect("a value").get().to_owned(),
+        other @ (WatchEvent::Ready(_) | WatchEvent::Reset(_)) => unreachable!("no change: {other:?}"),
     }
 }
 
@@ -303,7 +303,7 @@ async fn a_stream_ends_when_the_right_to_it_does() {
 async fn a_stream_is_never_silent_for_long_and_ends_when_its_key_is_withdrawn() {
     let cluster = cluster(Settings::nodes(1)).await;
     let (mut stream, _) = Request::new(&cluster, "/apps").open(&cluster).await;
-    let heartbeat = limits::HEARTBEAT.time();
+    let heartbeat = limits::HEARTBEAT.duration();
     let silent = stream.heartbeat().await;
     assert!(silent <= heartbeat * 3 && silent >= heartbeat / 2, "{silent:?}");
     std::fs::remove_file(cluster.path("keys").join("reader")).expect("the key can be removed");

@@ -1,6 +1,6 @@
 //! The main job over HTTP: submit, approve, read.
 
-use confman_api::client::{Client, ClientError, CourierClient};
+use confman_api::client::{Client, ClientError, OperatorClient};
 use confman_api::internal::RequestReference;
 use confman_api::reading::Consistency;
 use confman_core::access::Role;
@@ -30,7 +30,7 @@ pub(crate) async fn declare_apps(cluster: &Cluster) {
 /// Submits by ada and approves by bob; gives the published request and its log index.
 pub(crate) async fn publish(
     cluster: &Cluster,
-    courier: &CourierClient,
+    courier: &OperatorClient,
     id: &str,
     key: &str,
     json: &str,

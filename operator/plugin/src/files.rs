@@ -8,7 +8,7 @@ use std::str::FromStr;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use confman_api::ids::ConfigKey;
 use confman_formats::options::{self, Arrays, Booleans, Credentials, Duplicates, Numbers, Quotes};
-use confman_formats::{Format, Imported, Message, Source, import, limits};
+use confman_formats::{Format, ImportResult, Message, Source, import, limits};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 use strum::VariantNames;
@@ -91,7 +91,7 @@ impl Files {
     }
 
     /// Reads everything and prints the messages. Kubernetes is only asked for a `ConfigMap`.
-    pub(crate) async fn import(&self, options: &Options) -> Result<Imported, Failure> {
+    pub(crate) async fn import(&self, options: &Options) -> Result<ImportResult, Failure> {
         let mut files = Vec::new();
         for path in &self.from_file {
             if path.is_dir() {

@@ -74,7 +74,7 @@ impl Inference<'_> {
             // Files end with a new line, and no address does.
             return checked(ConfigValue::from_reference(text.trim_end()));
         }
-        let format = self.file.and_then(Format::of_file);
+        let format = self.file.and_then(Format::from_file_name);
         let is_json = self.said.json || (format == Some(Format::Json) && !text.trim().is_empty());
         let is_meant = is_json || (format.is_none() && is_meant_as_json(text));
         let is_strict = serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();

@@ -29,7 +29,7 @@ impl Format {
         match self {
             Self::Table | Self::Wide | Self::Markdown => write(&text()),
             Self::Json => write(&(serde_json::to_string_pretty(data).map_err(|error| unwritable(&error))? + "\n")),
-            Self::Yaml => write(&yaml(data, confman_api::yaml::of_json)?),
+            Self::Yaml => write(&yaml(data, confman_api::yaml::from_json)?),
         }
     }
 

@@ -6,7 +6,7 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::Decision;
 use confman_api::principal::Principal;
 use confman_api::stamp::{GovernanceStatement, ReviewStatement, Signed};
-use confman_crds::{ClusterRef, GOVERNANCE_STAMP, PendingGovernance, Review, STAMP_AGAIN};
+use confman_crds::{ClusterRef, GOVERNANCE_STAMP, PendingGovernance, RESTAMP_VALUE, Review};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::json;
 
@@ -33,7 +33,7 @@ pub(super) struct Written<'a> {
 /// Stamps the fields if they are new, and keeps the stamp if they are not.
 pub(super) fn stamp(admission: &Admission, request: &Request<'_>, written: Written<'_>) -> Answer {
     let in_force = written.in_force.and_then(|text| Digest::parse(text).ok());
-    let old = written.old.filter(|_| annotation(written.new) != Some(STAMP_AGAIN));
+    let old = written.old.filter(|_| annotation(written.new) != Some(RESTAMP_VALUE));
     if let Some(stamp) = old.and_then(annotation).filter(|text| speaks(text, &written, in_force)) {
         return Ok(restore(written.new, stamp));
     }

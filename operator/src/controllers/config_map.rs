@@ -3,7 +3,7 @@
 pub(super) mod plan;
 pub(super) mod source;
 
-use confman_crds::{ConfigNamespace, PROJECTION, PROJECTION_DIGEST, PROJECTION_OF};
+use confman_crds::{ConfigNamespace, PROJECTION, PROJECTION_DIGEST, PROJECTION_OWNER};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt as _};
@@ -66,7 +66,7 @@ pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context
     {
         // Its namespace is gone, and nobody else keeps it.
         let annotations = present.annotations_mut();
-        annotations.retain(|name, _| name != PROJECTION_OF && name != PROJECTION_DIGEST);
+        annotations.retain(|name, _| name != PROJECTION_OWNER && name != PROJECTION_DIGEST);
     }
     Ok(present)
 }
@@ -75,7 +75,7 @@ pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context
 async fn is_orphan(object: &ConfigNamespace, present: &ConfigMap, context: &Context) -> Result<bool, Error> {
     let Some(of) = present
         .annotations()
-        .get(PROJECTION_OF)
+        .get(PROJECTION_OWNER)
         .filter(|of| **of != object.name_any())
     else {
         return Ok(false);
@@ -137,7 +137,7 @@ pub(super) async fn delete_own(
     let api = context.api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let found = api.list_metadata(&ListParams::default().labels(PROJECTION)).await;
     for map in found.map_err(Error::kubernetes("list ConfigMaps"))?.items {
-        let is_own = map.annotations().get(PROJECTION_OF) == Some(&object.name_any());
+        let is_own = map.annotations().get(PROJECTION_OWNER) == Some(&object.name_any());
         if is_own && is_unused(&map.name_any()) {
             delete(&api, &map.name_any(), map.uid()).await?;
         }

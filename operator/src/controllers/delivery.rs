@@ -6,7 +6,7 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{PublishRequestView, RequestState, StepKind};
 use confman_crds::{
@@ -37,7 +37,7 @@ fn stored(conditions: &[Condition], workloads: &[Delivery]) -> Option<Report> {
 pub(super) async fn add_to_request(
     status: &mut PublishRequestStatus,
     (object, request): (&PublishRequest, Option<&PublishRequestView>),
-    courier: Option<&CourierClient>,
+    courier: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<(), Error> {
     let Some((request, courier)) = request.filter(|it| it.state == RequestState::Published).zip(courier) else {
@@ -79,7 +79,7 @@ pub(super) async fn add_to_request(
 pub(super) async fn add_to_set(
     status: &mut ConfigSetStatus,
     (set, request): (&ConfigSet, Option<&PublishRequest>),
-    courier: Option<&CourierClient>,
+    courier: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<(), Error> {
     let stored_report = set.status.as_ref().and_then(|old| kept(old, status));
@@ -112,7 +112,7 @@ pub(super) async fn add_to_set(
 async fn has_unnoticed_publish(
     path: &NamespacePath,
     status: &ConfigNamespaceStatus,
-    courier: Option<&CourierClient>,
+    courier: Option<&OperatorClient>,
 ) -> Result<bool, Error> {
     let rollouts = status.rollouts.iter().map(|rollout| rollout.revision);
     let noticed = rollouts
@@ -215,7 +215,7 @@ fn first_revisions(status: &ConfigNamespaceStatus) -> impl Iterator<Item = i64> 
 async fn repeated_change(
     request: &PublishRequestView,
     status: &ConfigNamespaceStatus,
-    courier: &CourierClient,
+    courier: &OperatorClient,
 ) -> Result<Option<Change>, Error> {
     let Some(first) = first_revisions(status).min() else {
         return Ok(None);

@@ -1,11 +1,11 @@
 //! What config namespaces and clusters share where somebody changes their governance: what admins say about looser one is relayed
 //! to the cluster, which alone counts it, and a stamp that does not hold can be had anew.
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::internal::{Decision, ReviewOf, ReviewRequest};
 use confman_api::principal::Principal;
 use confman_api::projection::PendingGovernance;
-use confman_crds::{GOVERNANCE_STAMP, RefusedReview, Review, STAMP_AGAIN};
+use confman_crds::{GOVERNANCE_STAMP, RESTAMP_VALUE, RefusedReview, Review};
 use confman_translate as translate;
 use kube::{Resource, ResourceExt as _};
 
@@ -18,8 +18,8 @@ use crate::runtime::signing::Signing;
 pub fn how_to_stamp_again<K: Resource<DynamicType = ()>>(object: &K) -> String {
     // Admission is called only for a change, so writing a stored `again` again does nothing.
     let change = match object.annotations().get(GOVERNANCE_STAMP) {
-        Some(stored) if stored == STAMP_AGAIN => "-".to_owned(),
-        _ => format!("={STAMP_AGAIN} --overwrite"),
+        Some(stored) if stored == RESTAMP_VALUE => "-".to_owned(),
+        _ => format!("={RESTAMP_VALUE} --overwrite"),
     };
     format!(
         "To have it stamped in your name: kubectl -n {} annotate {} {} {GOVERNANCE_STAMP}{change}",
@@ -55,7 +55,7 @@ pub(crate) async fn relay_reviews(
     (uid, revision): (&str, Option<i64>),
     reviews: &[Review],
     pending: &PendingGovernance,
-    (courier, answers): (&CourierClient, &Answers),
+    (courier, answers): (&OperatorClient, &Answers),
     signing: Option<&Signing<'_>>,
 ) -> Result<Vec<RefusedReview>, Error> {
     let mut all_refused = Vec::new();
@@ -115,7 +115,7 @@ fn command(review: &Review, pending: &PendingGovernance) -> Result<ReviewRequest
 mod tests {
     use std::time::Duration;
 
-    use confman_api::client::CourierOptions;
+    use confman_api::client::OperatorClientOptions;
     use confman_crds::ConfigNamespace;
     use serde_json::json;
 
@@ -123,18 +123,18 @@ mod tests {
     use crate::certificates::Authority;
 
     /// Speaks with nobody.
-    fn courier() -> CourierClient {
+    fn courier() -> OperatorClient {
         let authority = Authority::new("test").expect("a CA");
         let leaf = authority.leaf("courier", &[], None, Duration::from_mins(5));
         let leaf = leaf.expect("a certificate");
-        let options = CourierOptions {
+        let options = OperatorClientOptions {
             endpoints: vec!["https://127.0.0.1:1".to_owned()],
             ca_pem: authority.certificate_pem().into(),
             certificate_pem: leaf.certificate_pem.into(),
             key_pem: leaf.key_pem.into(),
             timeout: Duration::from_secs(1),
         };
-        CourierClient::new(&options).expect("a client")
+        OperatorClient::new(&options).expect("a client")
     }
 
     #[tokio::test]

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_api::client::{CourierClient, CourierOptions};
+use confman_api::client::{OperatorClient, OperatorClientOptions};
 use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client, ResourceExt as _};
@@ -70,7 +70,7 @@ pub fn parse_elsewhere(text: &str) -> Result<Elsewhere, String> {
 pub struct Couriers {
     client: Client,
     elsewhere: Arc<[Elsewhere]>,
-    pub(crate) known: UidMap<(usize, CourierClient)>,
+    pub(crate) known: UidMap<(usize, OperatorClient)>,
 }
 
 impl Couriers {
@@ -102,9 +102,9 @@ impl Couriers {
     }
 
     /// The courier for `cluster`.
-    pub async fn get(&self, cluster: &ConfmanCluster) -> Result<CourierClient, CourierError> {
+    pub async fn get(&self, cluster: &ConfmanCluster) -> Result<OperatorClient, CourierError> {
         let (uid, count) = (cluster.uid().unwrap_or_default(), nodes_of(cluster));
-        let same = |(known, found): &(usize, CourierClient)| (*known == count).then(|| found.clone());
+        let same = |(known, found): &(usize, OperatorClient)| (*known == count).then(|| found.clone());
         if let Some(found) = self.known.of(&uid, same).flatten() {
             return Ok(found);
         }
@@ -113,7 +113,7 @@ impl Couriers {
         Ok(courier)
     }
 
-    async fn connect(&self, cluster: &ConfmanCluster, count: usize) -> Result<CourierClient, CourierError> {
+    async fn connect(&self, cluster: &ConfmanCluster, count: usize) -> Result<OperatorClient, CourierError> {
         let names = Names::of(cluster);
         let api = Api::<Secret>::namespaced(self.client.clone(), &names.namespace);
         let name = names.courier_secret();
@@ -126,7 +126,7 @@ impl Couriers {
             let bytes = data.get(entry).map(|bytes| bytes.0.clone());
             bytes.ok_or_else(|| CourierError::Missing(name.clone()))
         };
-        let options = CourierOptions {
+        let options = OperatorClientOptions {
             endpoints: self
                 .addresses(cluster, count)
                 .into_iter()
@@ -137,7 +137,7 @@ impl Couriers {
             key_pem: entry(KEY)?,
             timeout: TIMEOUT,
         };
-        Ok(CourierClient::new(&options)?)
+        Ok(OperatorClient::new(&options)?)
     }
 }
 

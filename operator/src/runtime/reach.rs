@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::runtime::reflector::ObjectRef;
@@ -22,7 +22,7 @@ pub(crate) const NAMESPACE_MISSING: &str = "NamespaceMissing";
 #[derive(Clone, Debug)]
 pub enum Reach {
     /// There is a courier, for the cluster with this identity.
-    Ready(Box<CourierClient>, String),
+    Ready(Box<OperatorClient>, String),
     /// Something has to happen first: reason and message.
     NotYet(&'static str, String),
 }
@@ -66,7 +66,7 @@ pub(crate) async fn find(context: &Context, namespace: &str, name: &str) -> Resu
 /// The way to the cluster of a config namespace.
 pub(crate) struct Way {
     /// Speaks with the cluster.
-    pub courier: CourierClient,
+    pub courier: OperatorClient,
     pub cluster_id: String,
     /// Path of the config namespace.
     pub path: NamespacePath,

@@ -1,6 +1,6 @@
 //! Turns the stamps that an object stores into stamps that its cluster accepts.
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::internal::{RegisterStampKey, ReviewOf, ReviewRequest, StampKey};
 use confman_api::stamp::{GovernanceStatement, Signed, Statement};
 use confman_translate::mac::mac_of;
@@ -21,7 +21,7 @@ const MAX_CAUSE_BYTES: usize = 700;
 /// Gets signatures for the stamps of one object.
 pub(crate) struct Signing<'a> {
     context: &'a Context,
-    courier: &'a CourierClient,
+    courier: &'a OperatorClient,
     resource: String,
     namespace: String,
     name: String,
@@ -31,7 +31,7 @@ impl<'a> Signing<'a> {
     /// For `object`, whose cluster `courier` speaks with.
     pub(crate) fn of<K: Resource<DynamicType = ()>>(
         object: &K,
-        courier: &'a CourierClient,
+        courier: &'a OperatorClient,
         context: &'a Context,
     ) -> Self {
         Self {

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::internal::{
     self, Claim, ReleaseNamespace, RequestReference, RequestState, WithdrawCause, WithdrawRequest,
 };
@@ -115,7 +115,7 @@ async fn sweep(context: &Shared, cluster: &ConfmanCluster) {
     }
 }
 
-async fn withdraw(context: &Shared, courier: &CourierClient) -> Result<(), Error> {
+async fn withdraw(context: &Shared, courier: &OperatorClient) -> Result<(), Error> {
     let mut open = Vec::new();
     for state in RequestState::ALL.into_iter().filter(|state| !state.is_final()) {
         let listed = courier.publish_requests(state).await;
@@ -150,7 +150,7 @@ async fn withdraw(context: &Shared, courier: &CourierClient) -> Result<(), Error
 async fn release(
     context: &Shared,
     cluster: &ConfmanCluster,
-    courier: &CourierClient,
+    courier: &OperatorClient,
     namespaces: Vec<internal::ConfigNamespace>,
 ) -> Result<(), Error> {
     for namespace in namespaces {

@@ -69,7 +69,7 @@ async fn install_crds(path: &Path) {
     let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await;
     let client = Client::try_from(config.expect("a context is current")).expect("a client can be built");
     let api = Api::<CustomResourceDefinition>::all(client);
-    for definition in manifest::definitions().expect("the definitions can be made") {
+    for definition in manifest::crds().expect("the definitions can be made") {
         let params = PatchParams::apply("controllers-test").force();
         let (name, wanted) = (definition.name_any(), Patch::Apply(&definition));
         eventually("a definition is taken", async || {

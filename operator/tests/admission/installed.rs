@@ -100,7 +100,7 @@ async fn a_check_tells_what_works_and_what_does_not() {
 async fn the_api_server_finds_nothing_wrong_with_the_definitions() {
     World::empty().await;
     let api = Api::<CustomResourceDefinition>::all(confman_operator_testing::kubernetes::client("admin").await);
-    for definition in confman_crds::manifest::definitions().expect("the definitions can be made") {
+    for definition in confman_crds::manifest::crds().expect("the definitions can be made") {
         let found = api.get(&definition.name_any()).await.expect("it is installed");
         let conditions = found.status.and_then(|status| status.conditions).unwrap_or_default();
         let structural = conditions

@@ -1,6 +1,6 @@
 //! Everything that a request can do besides publishing a value of its own, and what its status tells a reviewer.
 
-use confman_api::client::{Governed, NewValue, Precondition};
+use confman_api::client::{GovernedResult, NewValue, Precondition};
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{Decision, Governance, NamespaceSettings};
 use confman_api::namespace::{PublishMode, SchemaBinding, Workflow};
@@ -35,7 +35,7 @@ async fn under(governance: Governance) -> World {
     let teams = NamespacePath::parse("/teams").expect("a path");
     let settings = NamespaceSettings::from_governance(governance);
     let made = world.http().set_namespace(&teams, &settings, None).await;
-    assert!(matches!(made, Ok(Governed::InForce(_))), "{made:?}");
+    assert!(matches!(made, Ok(GovernedResult::InForce(_))), "{made:?}");
     world.declare_payments(json!({})).await;
     world
 }

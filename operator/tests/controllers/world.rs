@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::digest::Digest;
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, PublishRequestSpec, PublishRequestStatus};
@@ -431,7 +431,7 @@ impl World {
     }
 
     /// The operator's own view of the cluster.
-    pub(crate) async fn courier(&self) -> CourierClient {
+    pub(crate) async fn courier(&self) -> OperatorClient {
         let couriers = Couriers::new(
             self.client.clone(),
             vec![self.nodes.elsewhere(&self.namespace, CLUSTER)],

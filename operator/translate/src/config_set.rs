@@ -265,7 +265,7 @@ fn spec_of_request(
         undo_window: terms.undo_window.map(|window| window.to_string()),
         auto_undo: terms.auto_undo,
         publish_at: terms.publish_at.map(|at| at.to_string()),
-        ..PublishRequestSpec::of_changes(spec.namespace_ref.clone(), puts.chain(deletes).collect())
+        ..PublishRequestSpec::from_changes(spec.namespace_ref.clone(), puts.chain(deletes).collect())
     }
 }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_api::client::{CourierClient, CourierOptions};
-use confman_api::internal::{Identity, Initialise};
+use confman_api::client::{OperatorClient, OperatorClientOptions};
+use confman_api::internal::{Identity, InitialiseRequest};
 use ed25519_dalek::SigningKey;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -92,9 +92,9 @@ impl Foundation {
     }
 
     /// A courier for the nodes at `addresses` that waits `timeout` for an answer.
-    pub(crate) fn courier(&self, addresses: &[Addresses], timeout: Duration) -> anyhow::Result<CourierClient> {
+    pub(crate) fn courier(&self, addresses: &[Addresses], timeout: Duration) -> anyhow::Result<OperatorClient> {
         let leaf = self.authority.leaf("courier", "localhost")?;
-        let options = CourierOptions {
+        let options = OperatorClientOptions {
             endpoints: addresses
                 .iter()
                 .map(|address| format!("https://{}", address.internal))
@@ -104,11 +104,11 @@ impl Foundation {
             key_pem: leaf.key.into_bytes(),
             timeout,
         };
-        CourierClient::new(&options).context("build the courier's client")
+        OperatorClient::new(&options).context("build the courier's client")
     }
 
     /// Direct writes are allowed on `/` and the API keys are its admins, so that the load needs no approvals.
-    pub(crate) fn initialise(&self, addresses: &[Addresses], identity: &Identity) -> anyhow::Result<Initialise> {
+    pub(crate) fn initialise(&self, addresses: &[Addresses], identity: &Identity) -> anyhow::Result<InitialiseRequest> {
         let seed: [u8; 32] = Sha256::digest(uuid::Uuid::new_v4().as_bytes()).into();
         let public_key = SigningKey::from_bytes(&seed).verifying_key();
         let not_after = jiff::Timestamp::now() + Duration::from_hours(80 * 24);

@@ -63,7 +63,7 @@ pub enum ActorType {
 
 impl ActorType {
     /// Depends on the principal alone, so that the type of a past event never changes.
-    pub fn of(principal: &Principal) -> Self {
+    pub fn for_principal(principal: &Principal) -> Self {
         match principal.kind {
             PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => Self::Service,
             PrincipalKind::User if *principal == Principal::operator() || *principal == Principal::nodes() => {
@@ -124,7 +124,7 @@ struct WireChange {
     new_value_omitted: Option<OmissionReason>,
 }
 
-fn split(side: Option<AuditValue>) -> (Option<Box<RawValue>>, Option<ValueType>, Option<OmissionReason>) {
+fn to_wire_fields(side: Option<AuditValue>) -> (Option<Box<RawValue>>, Option<ValueType>, Option<OmissionReason>) {
     match side {
         Some(AuditValue::Shown { value, value_type }) => (Some(value), Some(value_type), None),
         Some(AuditValue::Omitted(reason)) => (None, None, Some(reason)),
@@ -132,7 +132,7 @@ fn split(side: Option<AuditValue>) -> (Option<Box<RawValue>>, Option<ValueType>,
     }
 }
 
-fn join(
+fn from_wire_fields(
     value: Option<Box<RawValue>>,
     value_type: Option<ValueType>,
     omitted: Option<OmissionReason>,
@@ -146,8 +146,8 @@ fn join(
 impl From<AuditEventWithValues> for WireEvent {
     fn from(view: AuditEventWithValues) -> Self {
         let event = view.event;
-        let (previous_value, previous_type, previous_value_omitted) = split(view.previous);
-        let (new_value, new_type, new_value_omitted) = split(view.new);
+        let (previous_value, previous_type, previous_value_omitted) = to_wire_fields(view.previous);
+        let (new_value, new_type, new_value_omitted) = to_wire_fields(view.new);
         Self {
             id: event.id,
             position: event.position,
@@ -182,12 +182,12 @@ impl From<WireEvent> for AuditEventWithValues {
         let (change, previous, new) = match wire.change {
             Some(change) => (
                 Some(change.hashed),
-                join(
+                from_wire_fields(
                     change.previous_value,
                     change.previous_type,
                     change.previous_value_omitted,
                 ),
-                join(change.new_value, change.new_type, change.new_value_omitted),
+                from_wire_fields(change.new_value, change.new_type, change.new_value_omitted),
             ),
             None => (None, None, None),
         };

@@ -8,16 +8,16 @@ use confman_core::principal::Principal;
 use reqwest::Response;
 use tokio::time::timeout;
 
-use super::public::path;
+use super::public::resource_path;
 use super::query::Query;
-use super::transport::Patience;
+use super::transport::TimeoutMode;
 use super::{Client, ClientError};
 use crate::audit::{AuditEventView, AuditEventWithValues, AuditLine, AuditVerifyView};
 use crate::limits;
 use crate::listing::{Page, Paging};
 
 /// An export that brings nothing for so long is broken.
-const LONGEST_SILENCE: Duration = Duration::from_secs(30);
+const EXPORT_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Which events are asked for: all of what is given must hold.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub enum AuditOrder {
 }
 
 impl AuditQuery {
-    fn narrow(&self, query: Query) -> Query {
+    fn add_to_query(&self, query: Query) -> Query {
         let Self {
             actor,
             key,
@@ -70,7 +70,7 @@ impl AuditQuery {
 #[derive(Debug)]
 pub struct AuditExport {
     response: Response,
-    rest: Vec<u8>,
+    buffer: Vec<u8>,
 }
 
 impl AuditExport {
@@ -80,29 +80,32 @@ impl AuditExport {
     /// If the connection breaks, or a line is none of an export, or longer than [`limits::AUDIT_LINE`].
     pub async fn next_line(&mut self) -> Result<Option<AuditLine>, ClientError> {
         loop {
-            if let Some(end) = self.rest.iter().position(|byte| *byte == b'\n') {
-                let line: Vec<u8> = self.rest.drain(..=end).collect();
-                let text = std::str::from_utf8(&line).map_err(|error| unreadable(&error))?;
-                return AuditLine::parse(text).map(Some).map_err(|error| unreadable(&error));
+            if let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') {
+                let line: Vec<u8> = self.buffer.drain(..=end).collect();
+                let text = std::str::from_utf8(&line).map_err(|error| parse_error(&error))?;
+                return AuditLine::parse(text).map(Some).map_err(|error| parse_error(&error));
             }
-            if self.rest.len() > limits::AUDIT_LINE.value {
+            if self.buffer.len() > limits::AUDIT_LINE.value {
                 return Err(ClientError::Unreadable("a line of the export is too long".to_owned()));
             }
-            let chunk = timeout(LONGEST_SILENCE, self.response.chunk()).await;
-            match chunk.map_err(|error| broken(&error))?.map_err(|error| broken(&error))? {
-                Some(chunk) => self.rest.extend_from_slice(&chunk),
-                None if self.rest.is_empty() => return Ok(None),
+            let chunk = timeout(EXPORT_IDLE_TIMEOUT, self.response.chunk()).await;
+            match chunk
+                .map_err(|error| connection_error(&error))?
+                .map_err(|error| connection_error(&error))?
+            {
+                Some(chunk) => self.buffer.extend_from_slice(&chunk),
+                None if self.buffer.is_empty() => return Ok(None),
                 None => return Err(ClientError::Unreachable("the export was cut off".to_owned())),
             }
         }
     }
 }
 
-fn unreadable(error: &dyn std::error::Error) -> ClientError {
+fn parse_error(error: &dyn std::error::Error) -> ClientError {
     ClientError::Unreadable(format!("a line of the export: {error}"))
 }
 
-fn broken(error: &dyn std::error::Error) -> ClientError {
+fn connection_error(error: &dyn std::error::Error) -> ClientError {
     ClientError::Unreachable(format!("the export is broken: {error}"))
 }
 
@@ -116,7 +119,7 @@ impl Client {
         paging: &Paging,
     ) -> Result<Page<AuditEventView>, ClientError> {
         let query = self.audit_page_query(query, order, paging);
-        self.get(query.behind(&path("audit", namespace))).await
+        self.get(query.into_path(&resource_path("audit", namespace))).await
     }
 
     /// Like [`Self::audit`], with the values that the events published. Large values make a page shorter. Nodes before
@@ -129,7 +132,7 @@ impl Client {
         paging: &Paging,
     ) -> Result<Page<AuditEventWithValues>, ClientError> {
         let query = self.audit_page_query(query, order, paging).flag("values", true);
-        self.get(query.behind(&path("audit", namespace))).await
+        self.get(query.into_path(&resource_path("audit", namespace))).await
     }
 
     fn audit_page_query(&self, query: &AuditQuery, order: AuditOrder, paging: &Paging) -> Query {
@@ -137,7 +140,7 @@ impl Client {
             AuditOrder::NewestFirst => None,
             AuditOrder::OldestFirst => Some("oldest"),
         };
-        query.narrow(self.fresh()).with("order", order).page(paging)
+        query.add_to_query(self.read_query()).with("order", order).page(paging)
     }
 
     /// Begins an export of the whole chain, oldest first, that shows the events of a namespace and those below it.
@@ -146,22 +149,22 @@ impl Client {
         namespace: &NamespacePath,
         query: &AuditQuery,
     ) -> Result<AuditExport, ClientError> {
-        let query = query.narrow(self.fresh());
-        let mut call = self.call(query.behind(&path("audit", namespace)));
-        call.headers.push(("accept", "application/x-ndjson".to_owned()));
+        let query = query.add_to_query(self.read_query());
+        let mut request = self.read_request(query.into_path(&resource_path("audit", namespace)));
+        request.headers.push(("accept", "application/x-ndjson".to_owned()));
         // All of it takes as long as it takes.
-        call.patience = Patience::Stream;
-        let response = self.transport.send(&call).await?;
+        request.timeout_mode = TimeoutMode::Stream;
+        let response = self.transport.send(&request).await?;
         Ok(AuditExport {
             response,
-            rest: Vec::new(),
+            buffer: Vec::new(),
         })
     }
 
     /// Has one node walk its chain, from the first event or from a cursor.
     pub async fn verify_audit(&self, cursor: Option<&str>) -> Result<AuditVerifyView, ClientError> {
-        let query = self.fresh().with("cursor", cursor);
-        self.get(query.behind("/api/v1/audit:verify")).await
+        let query = self.read_query().with("cursor", cursor);
+        self.get(query.into_path("/api/v1/audit:verify")).await
     }
 }
 
@@ -170,14 +173,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_query_is_written_with_everything_escaped() {
+    fn audit_query_parameters_are_percent_encoded() {
         let query = AuditQuery {
             actor: Some(Principal::user("ada+b&c")),
             action: Some(AuditAction::ConfigPublished),
             from: Some(Timestamp::from_millis(0)),
             ..AuditQuery::default()
         };
-        let path = query.narrow(Query::default()).behind("/api/v1/audit");
+        let path = query.add_to_query(Query::default()).into_path("/api/v1/audit");
         let expected =
             "/api/v1/audit?actor=user%3Aada%2Bb%26c&action=config.published&from=1970-01-01T00%3A00%3A00.000Z";
         assert_eq!(path, expected);

@@ -3,7 +3,7 @@
 use confman_core::cluster::StampKey;
 use reqwest::Method;
 
-use super::{Client, ClientError, Governed};
+use super::{Client, ClientError, GovernedResult};
 use crate::cluster::{
     BackupView, BackupsView, ClusterStatusView, LeaderView, MembershipBody, MembershipView, SnapshotView,
     StampKeysView, TransferBody,
@@ -35,8 +35,8 @@ impl Client {
     }
 
     async fn change_membership(&self, body: MembershipBody) -> Result<MembershipView, ClientError> {
-        let call = self.write_json(Method::POST, "/api/v1/admin/membership".to_owned(), &body)?;
-        self.change(&call).await
+        let request = self.json_request(Method::POST, "/api/v1/admin/membership".to_owned(), &body)?;
+        self.send_write(&request).await
     }
 
     /// Hands the leadership over: to the voter with this id, or to the one that is closest to the leader.
@@ -44,35 +44,35 @@ impl Client {
         let body = TransferBody {
             to: to.map(str::to_owned),
         };
-        let call = self.write_json(Method::POST, "/api/v1/admin/transfer-leader".to_owned(), &body)?;
-        self.change(&call).await
+        let request = self.json_request(Method::POST, "/api/v1/admin/transfer-leader".to_owned(), &body)?;
+        self.send_write(&request).await
     }
 
     /// Takes a snapshot of the node that answers.
     pub async fn take_snapshot(&self) -> Result<SnapshotView, ClientError> {
-        let call = self.write(Method::POST, "/api/v1/admin/snapshot".to_owned());
-        self.change(&call).await
+        let request = self.write_request(Method::POST, "/api/v1/admin/snapshot".to_owned());
+        self.send_write(&request).await
     }
 
     /// Takes a backup from the node that answers.
     pub async fn take_backup(&self) -> Result<BackupView, ClientError> {
-        let call = self.write(Method::POST, "/api/v1/admin/backup".to_owned());
-        self.change(&call).await
+        let request = self.write_request(Method::POST, "/api/v1/admin/backup".to_owned());
+        self.send_write(&request).await
     }
 
     /// The complete backups of the cluster, the oldest first.
     pub async fn backups(&self) -> Result<BackupsView, ClientError> {
-        self.get(self.fresh().behind("/api/v1/admin/backups")).await
+        self.get(self.read_query().into_path("/api/v1/admin/backups")).await
     }
 
     /// The keys that admission stamps with.
     pub async fn stamp_keys(&self) -> Result<StampKeysView, ClientError> {
-        self.get(self.fresh().behind("/api/v1/admin/stamp-keys")).await
+        self.get(self.read_query().into_path("/api/v1/admin/stamp-keys")).await
     }
 
     /// Asks another admin to agree to a stamp key that no present one vouches for.
-    pub async fn add_stamp_key(&self, key: &StampKey) -> Result<Governed<StampKey>, ClientError> {
-        let call = self.write_json(Method::POST, "/api/v1/admin/stamp-keys".to_owned(), key)?;
-        self.govern(&call).await
+    pub async fn add_stamp_key(&self, key: &StampKey) -> Result<GovernedResult<StampKey>, ClientError> {
+        let request = self.json_request(Method::POST, "/api/v1/admin/stamp-keys".to_owned(), key)?;
+        self.send_governed(&request).await
     }
 }

@@ -19,16 +19,16 @@ pub(super) struct Event {
     pub(super) data: String,
 }
 
-type Blocks = Pin<Box<dyn Stream<Item = Result<Sse, sse_stream::Error>> + Send + Sync>>;
+type SseStream = Pin<Box<dyn Stream<Item = Result<Sse, sse_stream::Error>> + Send + Sync>>;
 
 /// The current connection, and the reconnection delay that outlives it.
 #[derive(Default)]
-pub(super) struct Events {
-    blocks: Option<Blocks>,
+pub(super) struct EventDecoder {
+    stream: Option<SseStream>,
     retry: Option<Duration>,
 }
 
-impl Events {
+impl EventDecoder {
     /// How long the node asked to wait before the next connection.
     pub(super) fn retry(&self) -> Option<Duration> {
         self.retry
@@ -36,16 +36,16 @@ impl Events {
 
     /// Reads from a new connection. An unfinished event of the last one is dropped.
     pub(super) fn connect(&mut self, body: impl Stream<Item = Bytes> + Send + Sync + 'static) {
-        self.blocks = Some(Box::pin(SseByteStream::new(body.map(Ok::<_, Infallible>))));
+        self.stream = Some(Box::pin(SseByteStream::new(body.map(Ok::<_, Infallible>))));
     }
 
     pub(super) fn disconnect(&mut self) {
-        self.blocks = None;
+        self.stream = None;
     }
 
     /// The next event with data; none if there is no connection or it has ended.
     pub(super) async fn next(&mut self) -> Option<Event> {
-        while let Some(Ok(block)) = self.blocks.as_mut()?.next().await {
+        while let Some(Ok(block)) = self.stream.as_mut()?.next().await {
             self.retry = block.retry.map(Duration::from_millis).or(self.retry);
             if let Some(data) = block.data.filter(|data| !data.is_empty()) {
                 let (id, name) = (block.id, block.event.unwrap_or_default());
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     /// All events of a connection that delivers `text` in pieces of `size` bytes.
-    fn receive(events: &mut Events, text: &'static str, size: usize) -> Vec<Event> {
+    fn receive(events: &mut EventDecoder, text: &'static str, size: usize) -> Vec<Event> {
         events.connect(futures::stream::iter(
             text.as_bytes().chunks(size).map(Bytes::from_static),
         ));
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn events_are_the_same_however_the_bytes_are_cut() {
+    fn decoding_is_independent_of_chunk_size() {
         let text = "retry: 1500\nid: 7\nevent: ready\ndata: {\"index\":7}\n\n:\n\nid: 9.0\r\nevent: values\r\ndata: {\ndata:}\n\nevent: none\n\n";
         let expected = [
             Event {
@@ -87,15 +87,15 @@ mod tests {
             },
         ];
         for size in 1..=text.len() {
-            let mut events = Events::default();
+            let mut events = EventDecoder::default();
             assert_eq!(receive(&mut events, text, size), expected, "pieces of {size}");
             assert_eq!(events.retry(), Some(Duration::from_millis(1_500)));
         }
     }
 
     #[test]
-    fn an_unfinished_event_does_not_leak_into_the_next_connection() {
-        let mut events = Events::default();
+    fn incomplete_event_is_dropped_on_reconnect() {
+        let mut events = EventDecoder::default();
         assert_eq!(receive(&mut events, "id: 1.0\nevent: values\ndata: {\"key\"", 64), []);
         let events = receive(&mut events, "event: ready\ndata: {}\n\n", 64);
         assert_eq!(events.len(), 1);

@@ -108,13 +108,13 @@ impl Session {
     }
 
     /// Drops the current login if `error` says that a node refused it, and returns whether it did.
-    pub(super) async fn discard_if_refused(&self, error: &ClientError) -> bool {
+    pub(super) async fn discard_if_rejected(&self, error: &ClientError) -> bool {
         let field = error.problem().and_then(|problem| problem.field.as_deref());
-        let is_refused = field == Some(login::PROBLEM_FIELD);
-        if is_refused {
+        let is_rejected = field == Some(login::PROBLEM_FIELD);
+        if is_rejected {
             *self.current.lock().await = None;
         }
-        is_refused
+        is_rejected
     }
 }
 

@@ -3,17 +3,17 @@
 use confman_core::ids::{NamespacePath, RequestId};
 use reqwest::Method;
 
-use super::transport::Call;
+use super::transport::ClientRequest;
 use super::watch::Watch;
-use super::{ClientError, CourierClient};
-use crate::internal::{Items, Outcome, Recorded};
+use super::{ClientError, OperatorClient};
+use crate::internal::{CommandResponse, Items, Outcome};
 use crate::projection::{
-    CompareValues, Compared, FailedRollout, NamespaceStanding, Projection, ProjectionQuery, Publication,
+    CompareResponse, CompareValues, FailedRollout, NamespaceStatus, Projection, ProjectionQuery, Publication,
 };
 
-impl CourierClient {
+impl OperatorClient {
     /// How the namespace at `path` stands, linearizable.
-    pub async fn standing(&self, path: &NamespacePath) -> Result<NamespaceStanding, ClientError> {
+    pub async fn namespace_status(&self, path: &NamespacePath) -> Result<NamespaceStatus, ClientError> {
         self.get(format!("/internal/v1/namespace-standing?namespace={path}"))
             .await
     }
@@ -62,18 +62,26 @@ impl CourierClient {
     }
 
     /// Undoes a request that was approved with `autoUndo`; idempotent.
-    pub async fn undo_rollout(&self, id: &RequestId, rollout: FailedRollout) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn undo_rollout(
+        &self,
+        id: &RequestId,
+        rollout: FailedRollout,
+    ) -> Result<CommandResponse<Outcome>, ClientError> {
         let path = format!("/internal/v1/publish-requests/{id}:undo");
         self.write(Method::POST, path, &rollout).await
     }
 
     /// Which live values differ from the expected ones, linearizable.
-    pub async fn compare(&self, body: &CompareValues) -> Result<Compared, ClientError> {
+    pub async fn compare(&self, body: &CompareValues) -> Result<CompareResponse, ClientError> {
         self.write(Method::POST, "/internal/v1/compare", body).await
     }
 
     /// Every change of the cluster, without values: after the event `from`, or from now on.
     pub fn watch(&self, from: Option<String>) -> Watch {
-        Watch::over(self.transport().clone(), Call::read("/internal/v1/watch"), from)
+        Watch::new(
+            self.transport().clone(),
+            ClientRequest::read("/internal/v1/watch"),
+            from,
+        )
     }
 }

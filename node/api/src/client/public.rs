@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::login::Session;
 use super::query::Query;
-use super::transport::{Call, Effect, IDEMPOTENCY_KEY, Transport, read_json, tls_config};
+use super::transport::{ClientRequest, IDEMPOTENCY_KEY, RequestKind, Transport, read_json, tls_config};
 use super::{BuildError, ClientError};
 use crate::namespaces::PendingView;
 use crate::reading::Consistency;
@@ -60,7 +60,7 @@ pub struct Client {
 
 /// What came of a change that may loosen governance.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Governed<T> {
+pub enum GovernedResult<T> {
     /// It is in force.
     InForce(T),
     /// Others decide; until then what was in force still is.
@@ -141,7 +141,7 @@ impl Client {
     }
 
     /// The query of a read that is as fresh as the client wants.
-    pub(super) fn fresh(&self) -> Query {
+    pub(super) fn read_query(&self) -> Query {
         let consistency = Some(self.consistency).filter(|consistency| *consistency != Consistency::Stale);
         let max_age = self.max_age.map(|age| format!("{}ms", age.as_millis()));
         Query::default()
@@ -149,64 +149,76 @@ impl Client {
             .with("maxAge", max_age)
     }
 
-    pub(super) fn call(&self, path: String) -> Call {
-        self.known(Call::read(path))
+    pub(super) fn read_request(&self, path: String) -> ClientRequest {
+        self.authenticate(ClientRequest::read(path))
     }
 
     /// A write without a body.
-    pub(super) fn write(&self, method: Method, path: String) -> Call {
+    pub(super) fn write_request(&self, method: Method, path: String) -> ClientRequest {
         let key = match &self.idempotency_key {
             Some(key) => key.as_str().replace('\\', "\\\\").replace('"', "\\\""),
             None => Uuid::new_v4().to_string(),
         };
-        let mut call = self.known(Call::write(method, path, Vec::new()));
-        call.headers.push((IDEMPOTENCY_KEY, format!("\"{key}\"")));
-        call
+        let mut request = self.authenticate(ClientRequest::write(method, path, Vec::new()));
+        request.headers.push((IDEMPOTENCY_KEY, format!("\"{key}\"")));
+        request
     }
 
     /// A write of `body` as JSON.
-    pub(super) fn write_json(&self, method: Method, path: String, body: &impl Serialize) -> Result<Call, ClientError> {
-        let unwritable = |error| ClientError::Unreachable(format!("the body is not JSON: {error}"));
-        let body = serde_json::to_vec(body).map_err(unwritable)?;
-        Ok(Call {
+    pub(super) fn json_request(
+        &self,
+        method: Method,
+        path: String,
+        body: &impl Serialize,
+    ) -> Result<ClientRequest, ClientError> {
+        let serialize_error = |error| ClientError::Unreachable(format!("the body is not JSON: {error}"));
+        let body = serde_json::to_vec(body).map_err(serialize_error)?;
+        Ok(ClientRequest {
             body: Some(body),
-            ..self.write(method, path)
+            ..self.write_request(method, path)
         })
     }
 
     pub(super) async fn get<T: DeserializeOwned>(&self, path: String) -> Result<T, ClientError> {
-        let response = self.transport.send(&self.call(path)).await?;
-        read_json(response, Effect::Read).await
+        let response = self.transport.send(&self.read_request(path)).await?;
+        read_json(response, RequestKind::Read).await
     }
 
     /// Sends a write that is answered in one way.
-    pub(super) async fn change<T: DeserializeOwned>(&self, call: &Call) -> Result<T, ClientError> {
-        read_json(self.transport.send(call).await?, Effect::Write).await
+    pub(super) async fn send_write<T: DeserializeOwned>(&self, request: &ClientRequest) -> Result<T, ClientError> {
+        read_json(self.transport.send(request).await?, RequestKind::Write).await
     }
 
     /// Sends a write that others may have to agree to.
-    pub(super) async fn govern<T: DeserializeOwned>(&self, call: &Call) -> Result<Governed<T>, ClientError> {
-        let response = self.transport.send(call).await?;
+    pub(super) async fn send_governed<T: DeserializeOwned>(
+        &self,
+        request: &ClientRequest,
+    ) -> Result<GovernedResult<T>, ClientError> {
+        let response = self.transport.send(request).await?;
         if response.status() == StatusCode::ACCEPTED {
-            return read_json(response, Effect::Write).await.map(Governed::Pending);
+            return read_json(response, RequestKind::Write)
+                .await
+                .map(GovernedResult::Pending);
         }
-        read_json(response, Effect::Write).await.map(Governed::InForce)
+        read_json(response, RequestKind::Write)
+            .await
+            .map(GovernedResult::InForce)
     }
 
-    pub(super) fn known(&self, mut call: Call) -> Call {
+    pub(super) fn authenticate(&self, mut request: ClientRequest) -> ClientRequest {
         match &self.credential {
             Credential::Anonymous => {}
-            Credential::ApiKey(key) => call.headers.push(("x-api-key", key.clone())),
-            Credential::Token(token) => call.headers.push(("authorization", format!("Bearer {token}"))),
-            Credential::Kubernetes(session) => call.session = Some(session.clone()),
+            Credential::ApiKey(key) => request.headers.push(("x-api-key", key.clone())),
+            Credential::Token(token) => request.headers.push(("authorization", format!("Bearer {token}"))),
+            Credential::Kubernetes(session) => request.session = Some(session.clone()),
         }
-        call
+        request
     }
 }
 
-impl Call {
+impl ClientRequest {
     /// What must be there for the call to change anything.
-    pub(super) fn expecting(mut self, expected: Precondition) -> Self {
+    pub(super) fn with_precondition(mut self, expected: Precondition) -> Self {
         match expected {
             Precondition::Any => {}
             Precondition::Present => self.headers.push(("if-match", "*".to_owned())),
@@ -217,7 +229,7 @@ impl Call {
     }
 
     /// Likewise, of what is tagged by revisions; 0 for nothing.
-    pub(super) fn expecting_revision(mut self, expected: Option<u64>) -> Self {
+    pub(super) fn with_expected_revision(mut self, expected: Option<u64>) -> Self {
         self.headers
             .extend(expected.map(|revision| ("if-match", format!("\"{revision}\""))));
         self
@@ -225,8 +237,8 @@ impl Call {
 }
 
 /// What is not there is none.
-pub(super) fn optional<T>(answer: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
-    match answer {
+pub(super) fn not_found_as_none<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+    match result {
         Ok(found) => Ok(Some(found)),
         Err(error) if error.is_not_found() => Ok(None),
         Err(error) => Err(error),
@@ -234,7 +246,7 @@ pub(super) fn optional<T>(answer: Result<T, ClientError>) -> Result<Option<T>, C
 }
 
 /// What is in a header that every answer of its kind has.
-pub(super) fn header<T>(
+pub(super) fn required_header<T>(
     response: &Response,
     name: &str,
     parse: impl FnOnce(&str) -> Option<T>,
@@ -245,7 +257,7 @@ pub(super) fn header<T>(
 }
 
 /// The path of a namespace under a resource.
-pub(super) fn path(resource: &str, namespace: &NamespacePath) -> String {
+pub(super) fn resource_path(resource: &str, namespace: &NamespacePath) -> String {
     let namespace = if namespace.is_root() { "" } else { namespace.as_str() };
     format!("/api/v1/{resource}{namespace}")
 }

@@ -29,7 +29,7 @@ impl Query {
     }
 
     /// The path with the query behind it.
-    pub(super) fn behind(self, path: &str) -> String {
+    pub(super) fn into_path(self, path: &str) -> String {
         let url = Url::parse_with_params("http://node", self.0);
         let query = url.ok().and_then(|url| url.query().map(str::to_owned));
         match query {
@@ -44,9 +44,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_query_names_what_is_there_and_encodes_it() {
+    fn query_omits_unset_parameters_and_encodes_values() {
         let nothing = Query::default().with("state", None::<&str>).flag("recursive", false);
-        assert_eq!(nothing.page(&Paging::default()).behind("/keys"), "/keys");
+        assert_eq!(nothing.page(&Paging::default()).into_path("/keys"), "/keys");
         let paging = Paging {
             limit: Some(20),
             cursor: Some("x".to_owned()),
@@ -56,6 +56,6 @@ mod tests {
             .flag("recursive", true)
             .page(&paging);
         let expected = "/keys?submitter=user%3Acorp%2Fa%26b&recursive=true&limit=20&cursor=x";
-        assert_eq!(all.behind("/keys"), expected);
+        assert_eq!(all.into_path("/keys"), expected);
     }
 }

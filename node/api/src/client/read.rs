@@ -1,6 +1,6 @@
 //! Published values: read, waited for, listed.
 
-mod represented;
+mod formatted;
 mod views;
 
 use std::time::Duration;
@@ -10,29 +10,29 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use reqwest::{Response, StatusCode};
 use serde::de::DeserializeOwned;
 
-use super::public::{header, optional, path};
+use super::public::{not_found_as_none, required_header, resource_path};
 use super::query::Query;
-use super::transport::{Effect, INDEX, Patience, read_json};
+use super::transport::{INDEX_HEADER, RequestKind, TimeoutMode, read_json};
 use super::{Client, ClientError};
 use crate::config::{ConfigValueView, KeyView};
 use crate::listing::{Page, Paging};
 use crate::target::key_path;
 
-pub use represented::Represented;
+pub use formatted::FormattedValue;
 pub use views::RequestFilter;
 
 /// What came of waiting for a change.
 #[derive(Clone, Debug)]
-pub struct Waited<T> {
+pub struct LongPollResult<T> {
     /// Log index of the answer: wait for what comes after it.
     pub index: u64,
     /// What has changed.
-    pub change: WaitedChange<T>,
+    pub change: LongPollChange<T>,
 }
 
 /// How what was waited for has changed.
 #[derive(Clone, Debug)]
-pub enum WaitedChange<T> {
+pub enum LongPollChange<T> {
     /// Not at all.
     Unchanged,
     /// To this.
@@ -51,7 +51,7 @@ pub struct KeyFilter {
 }
 
 impl KeyFilter {
-    fn narrow(&self, query: Query) -> Query {
+    fn add_to_query(&self, query: Query) -> Query {
         let Self { prefix, recursive } = self;
         query.with("prefix", prefix.as_ref()).flag("recursive", *recursive)
     }
@@ -65,7 +65,7 @@ impl Client {
         key: &ConfigKey,
     ) -> Result<Option<ConfigValueView>, ClientError> {
         let path = value_path(namespace, key);
-        optional(self.get(self.fresh().behind(&path)).await)
+        not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 
     /// A retained version of a key; none when there is none (any more), or it has no value.
@@ -75,18 +75,14 @@ impl Client {
         key: &ConfigKey,
         version: u64,
     ) -> Result<Option<ConfigValueView>, ClientError> {
-        let query = self.fresh().with("version", Some(version));
-        optional(self.get(query.behind(&value_path(namespace, key))).await)
+        let query = self.read_query().with("version", Some(version));
+        not_found_as_none(self.get(query.into_path(&value_path(namespace, key))).await)
     }
 
     /// What is said about a key beside its value; none when there never was such a key (or it may not be seen).
-    pub async fn description(
-        &self,
-        namespace: &NamespacePath,
-        key: &ConfigKey,
-    ) -> Result<Option<EntryMeta>, ClientError> {
+    pub async fn metadata(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<EntryMeta>, ClientError> {
         let path = format!("{}:meta", value_path(namespace, key));
-        optional(self.get(self.fresh().behind(&path)).await)
+        not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 
     /// Waits up to `wait` (1 ms to 60 s) until the live value of a key has changed after the log index `index`; a first
@@ -97,8 +93,9 @@ impl Client {
         key: &ConfigKey,
         index: u64,
         wait: Duration,
-    ) -> Result<Waited<ConfigValueView>, ClientError> {
-        self.wait(value_path(namespace, key), self.fresh(), index, wait).await
+    ) -> Result<LongPollResult<ConfigValueView>, ClientError> {
+        self.long_poll(value_path(namespace, key), self.read_query(), index, wait)
+            .await
     }
 
     /// Likewise, until a key of a namespace has changed. A change answers the first page of its keys.
@@ -108,32 +105,33 @@ impl Client {
         filter: &KeyFilter,
         index: u64,
         wait: Duration,
-    ) -> Result<Waited<Page<KeyView>>, ClientError> {
-        let query = filter.narrow(self.fresh());
-        self.wait(path("config", namespace), query, index, wait).await
+    ) -> Result<LongPollResult<Page<KeyView>>, ClientError> {
+        let query = filter.add_to_query(self.read_query());
+        self.long_poll(resource_path("config", namespace), query, index, wait)
+            .await
     }
 
-    async fn wait<T: DeserializeOwned>(
+    async fn long_poll<T: DeserializeOwned>(
         &self,
         path: String,
         query: Query,
         index: u64,
         wait: Duration,
-    ) -> Result<Waited<T>, ClientError> {
+    ) -> Result<LongPollResult<T>, ClientError> {
         let query = query
             .with("wait", Some(format!("{}ms", wait.as_millis())))
             .with("index", Some(index));
-        let mut call = self.call(query.behind(&path));
-        call.patience = Patience::Longer(wait);
-        call.is_answer = |response| response.status() == StatusCode::NOT_FOUND && seen(response).is_ok();
-        let response = self.transport.send(&call).await?;
-        let index = seen(&response)?;
+        let mut request = self.read_request(query.into_path(&path));
+        request.timeout_mode = TimeoutMode::LongPoll(wait);
+        request.is_expected = |response| response.status() == StatusCode::NOT_FOUND && response_index(response).is_ok();
+        let response = self.transport.send(&request).await?;
+        let index = response_index(&response)?;
         let change = match response.status() {
-            StatusCode::NOT_MODIFIED => WaitedChange::Unchanged,
-            StatusCode::NOT_FOUND => WaitedChange::Missing,
-            _ => WaitedChange::Found(read_json(response, Effect::Read).await?),
+            StatusCode::NOT_MODIFIED => LongPollChange::Unchanged,
+            StatusCode::NOT_FOUND => LongPollChange::Missing,
+            _ => LongPollChange::Found(read_json(response, RequestKind::Read).await?),
         };
-        Ok(Waited { index, change })
+        Ok(LongPollResult { index, change })
     }
 
     /// One page of the keys of a namespace.
@@ -143,8 +141,8 @@ impl Client {
         filter: &KeyFilter,
         paging: &Paging,
     ) -> Result<Page<KeyView>, ClientError> {
-        let query = filter.narrow(self.fresh()).page(paging);
-        self.get(query.behind(&path("config", namespace))).await
+        let query = filter.add_to_query(self.read_query()).page(paging);
+        self.get(query.into_path(&resource_path("config", namespace))).await
     }
 
     /// One page of the keys of a namespace with their values. A page is bounded by bytes, too.
@@ -154,14 +152,14 @@ impl Client {
         filter: &KeyFilter,
         paging: &Paging,
     ) -> Result<Page<ConfigValueView>, ClientError> {
-        let query = filter.narrow(self.fresh()).flag("values", true).page(paging);
-        self.get(query.behind(&path("config", namespace))).await
+        let query = filter.add_to_query(self.read_query()).flag("values", true).page(paging);
+        self.get(query.into_path(&resource_path("config", namespace))).await
     }
 }
 
 /// Log index that an answer has seen.
-fn seen(response: &Response) -> Result<u64, ClientError> {
-    header(response, INDEX, |index| index.parse().ok())
+fn response_index(response: &Response) -> Result<u64, ClientError> {
+    required_header(response, INDEX_HEADER, |index| index.parse().ok())
 }
 
 fn value_path(namespace: &NamespacePath, key: &ConfigKey) -> String {

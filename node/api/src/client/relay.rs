@@ -4,13 +4,13 @@ use bytes::Bytes;
 use http::{Request, Response};
 use reqwest::{Body, Method, StatusCode};
 
-use super::transport::{Call, JSON, Patience};
+use super::transport::{ClientRequest, JSON, TimeoutMode};
 use super::{Client, ClientError};
 use crate::limits;
 use crate::problem::{Problem, ProblemType};
 
 /// The request headers that are passed on. Credentials and cookies are not.
-const HEADERS: [&str; 5] = [
+const FORWARDED_HEADERS: [&str; 5] = [
     "accept",
     "idempotency-key",
     "if-match",
@@ -30,24 +30,27 @@ impl Client {
             return Err(ClientError::Problem(Box::new(problem)));
         };
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-        let mut call = match request.method() {
-            &Method::GET => Call::read(target),
-            method => Call::write(method.clone(), target, request.body().to_vec()),
+        let mut upstream = match request.method() {
+            &Method::GET => ClientRequest::read(target),
+            method => ClientRequest::write(method.clone(), target, request.body().to_vec()),
         };
-        let given = text("content-type").unwrap_or(JSON);
-        let known = MEDIA_TYPES.into_iter().find(|known| given.starts_with(known));
-        call.media_type = known.unwrap_or("application/octet-stream");
-        let passed = HEADERS
+        let content_type = text("content-type").unwrap_or(JSON);
+        let known = MEDIA_TYPES.into_iter().find(|known| content_type.starts_with(known));
+        upstream.media_type = known.unwrap_or("application/octet-stream");
+        let forwarded = FORWARDED_HEADERS
             .into_iter()
             .filter_map(|name| Some((name, text(name)?.to_owned())));
-        call.headers.extend(passed);
+        upstream.headers.extend(forwarded);
         let mut parameters = uri.query().unwrap_or_default().split('&');
-        call.patience = if parameters.any(|parameter| parameter.starts_with("wait=")) {
-            Patience::Longer(limits::LONG_POLL.time())
+        upstream.timeout_mode = if parameters.any(|parameter| parameter.starts_with("wait=")) {
+            TimeoutMode::LongPoll(limits::LONG_POLL.duration())
         } else {
-            Patience::Stream
+            TimeoutMode::Stream
         };
-        call.is_answer = |response| response.status() != StatusCode::UNAUTHORIZED;
-        self.transport.send(&self.known(call)).await.map(Response::from)
+        upstream.is_expected = |response| response.status() != StatusCode::UNAUTHORIZED;
+        self.transport
+            .send(&self.authenticate(upstream))
+            .await
+            .map(Response::from)
     }
 }

@@ -1,7 +1,7 @@
 //! Every route has a method here, and the method calls that route. The node is a socket that keeps what it is sent.
 
-mod courier;
-mod sent;
+mod operator;
+mod requests;
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
@@ -17,7 +17,7 @@ use confman_core::proposal::Precondition;
 use confman_core::publish_request::Operation;
 use serde_json::value::RawValue;
 
-use super::courier::CourierClient;
+use super::operator::OperatorClient;
 use super::{
     AuditOrder, AuditQuery, Client, ClientOptions, Credential, KeyFilter, NewValue, RequestFilter, WatchOptions,
 };
@@ -29,7 +29,7 @@ use crate::publish_request::{OpenRequestBody, RollbackBody};
 use crate::routes::{Method, Port, ROUTES, Route, RouteId};
 
 /// What was sent.
-struct Sent {
+struct RecordedRequest {
     method: String,
     path: String,
     /// Lines, in lower case.
@@ -37,7 +37,7 @@ struct Sent {
     body: String,
 }
 
-impl Sent {
+impl RecordedRequest {
     fn header(&self, name: &str) -> Option<&str> {
         let mut lines = self.headers.iter();
         lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
@@ -45,12 +45,14 @@ impl Sent {
 }
 
 /// A client, and what it sends. Every answer is one that no client repeats.
-fn recorded() -> (Client, Receiver<Sent>) {
-    answered(|_| ("418 I'm a teapot", String::new()))
+fn recording_client() -> (Client, Receiver<RecordedRequest>) {
+    client_with_responses(|_| ("418 I'm a teapot", String::new()))
 }
 
 /// A client, and what it sends; `answer` gives the status and the body.
-fn answered(answer: impl Fn(&Sent) -> (&'static str, String) + Send + 'static) -> (Client, Receiver<Sent>) {
+fn client_with_responses(
+    answer: impl Fn(&RecordedRequest) -> (&'static str, String) + Send + 'static,
+) -> (Client, Receiver<RecordedRequest>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("an address");
     let (sender, sent) = channel();
@@ -61,7 +63,7 @@ fn answered(answer: impl Fn(&Sent) -> (&'static str, String) + Send + 'static) -
             let request = loop {
                 let count = stream.read(&mut chunk).expect("a request");
                 bytes.extend_from_slice(&chunk[..count]);
-                if let Some(request) = parse(&String::from_utf8_lossy(&bytes)) {
+                if let Some(request) = parse_request(&String::from_utf8_lossy(&bytes)) {
                     break request;
                 }
                 assert!(count > 0, "a whole request");
@@ -85,11 +87,11 @@ fn answered(answer: impl Fn(&Sent) -> (&'static str, String) + Send + 'static) -
 }
 
 /// The request in `text`, once all of it is there.
-fn parse(text: &str) -> Option<Sent> {
+fn parse_request(text: &str) -> Option<RecordedRequest> {
     let (head, body) = text.split_once("\r\n\r\n")?;
     let mut lines = head.lines();
     let mut first = lines.next()?.split(' ').map(str::to_owned);
-    let sent = Sent {
+    let sent = RecordedRequest {
         method: first.next()?,
         path: first.next()?,
         headers: lines.map(str::to_ascii_lowercase).collect(),
@@ -101,12 +103,12 @@ fn parse(text: &str) -> Option<Sent> {
     (body.len() == length).then_some(sent)
 }
 
-fn place() -> (NamespacePath, ConfigKey) {
+fn sample_key() -> (NamespacePath, ConfigKey) {
     let namespace = NamespacePath::parse("/teams/a").expect("a path");
     (namespace, ConfigKey::parse("colour").expect("a key"))
 }
 
-fn request() -> (RequestId, Digest) {
+fn sample_request() -> (RequestId, Digest) {
     (RequestId::parse("pr-7").expect("an id"), Digest::of(b"seen"))
 }
 
@@ -115,31 +117,31 @@ fn request() -> (RequestId, Digest) {
     clippy::wildcard_enum_match_arm,
     reason = "the test fails for a route that has no arm"
 )]
-async fn call(client: &Client, id: RouteId) -> bool {
-    let (root, (namespace, key)) = (NamespacePath::root(), place());
-    let (request, digest) = request();
-    let (any, newest, first) = (Precondition::Any, AuditOrder::NewestFirst, Paging::default());
+async fn call_route(client: &Client, id: RouteId) -> bool {
+    let (root, (namespace, key)) = (NamespacePath::root(), sample_key());
+    let (request, digest) = sample_request();
+    let (any, newest, first_page) = (Precondition::Any, AuditOrder::NewestFirst, Paging::default());
     match id {
-        RouteId::ListRoot => drop(client.keys(&root, &KeyFilter::default(), &first).await),
+        RouteId::ListRoot => drop(client.keys(&root, &KeyFilter::default(), &first_page).await),
         RouteId::ReadConfig => drop(client.value(&namespace, &key).await),
-        RouteId::WriteConfig => drop(client.write_value(&namespace, &key, text(), any).await),
+        RouteId::WriteConfig => drop(client.write_value(&namespace, &key, text_value(), any).await),
         RouteId::DeleteConfig => drop(client.delete_value(&namespace, &key, any).await),
-        RouteId::DescribeConfig => drop(client.describe(&namespace, &key, &MetaPatch::default()).await),
-        RouteId::EffectiveRoot => drop(client.effective(&root, &first).await),
+        RouteId::DescribeConfig => drop(client.update_metadata(&namespace, &key, &MetaPatch::default()).await),
+        RouteId::EffectiveRoot => drop(client.effective(&root, &first_page).await),
         RouteId::Effective => drop(client.effective_value(&namespace, &key).await),
-        RouteId::History => drop(client.history(&namespace, &key, false, &first).await),
-        RouteId::DraftsRoot => drop(client.drafts(&root, &first).await),
+        RouteId::History => drop(client.history(&namespace, &key, false, &first_page).await),
+        RouteId::DraftsRoot => drop(client.drafts(&root, &first_page).await),
         RouteId::ReadDraft => drop(client.draft(&namespace, &key).await),
-        RouteId::WriteDraft => drop(client.write_draft(&namespace, &key, text(), any).await),
+        RouteId::WriteDraft => drop(client.write_draft(&namespace, &key, text_value(), any).await),
         RouteId::DeleteDraft => drop(client.delete_draft(&namespace, &key, any).await),
-        RouteId::ListPublishRequests => drop(client.publish_requests(&RequestFilter::default(), &first).await),
+        RouteId::ListPublishRequests => drop(client.publish_requests(&RequestFilter::default(), &first_page).await),
         RouteId::OpenPublishRequest => {
             let body = OpenRequestBody::new(namespace, key, Operation::Put);
             drop(client.open_request(&body).await);
         }
         RouteId::DecidePublishRequest => drop(client.approve(&request, digest, None).await),
-        RouteId::RollBack | RouteId::AdminRollBack => drop(client.roll_back(&namespace, &key, &back()).await),
-        RouteId::ListNamespaces => drop(client.namespaces(&first).await),
+        RouteId::RollBack | RouteId::AdminRollBack => drop(client.roll_back(&namespace, &key, &rollback_body()).await),
+        RouteId::ListNamespaces => drop(client.namespaces(&first_page).await),
         RouteId::CreateNamespace => {
             let (path, settings) = (namespace, settings());
             drop(client.create_namespace(&CreateNamespaceBody { path, settings }).await);
@@ -151,16 +153,20 @@ async fn call(client: &Client, id: RouteId) -> bool {
         RouteId::WriteSchema => drop(client.write_schema(&namespace, &json("{}"), None).await),
         RouteId::ReadPublishRequest => drop(client.publish_request(&request).await),
         RouteId::AuditRoot | RouteId::AdminAuditRoot => {
-            drop(client.audit(&root, &AuditQuery::default(), newest, &first).await);
+            drop(client.audit(&root, &AuditQuery::default(), newest, &first_page).await);
         }
         RouteId::Audit | RouteId::AdminAudit => {
-            drop(client.audit(&namespace, &AuditQuery::default(), newest, &first).await);
+            drop(
+                client
+                    .audit(&namespace, &AuditQuery::default(), newest, &first_page)
+                    .await,
+            );
         }
-        RouteId::WatchRoot => drop(client.watch(everything(root)).next().await),
-        RouteId::Watch => drop(client.watch(everything(namespace)).next().await),
+        RouteId::WatchRoot => drop(client.watch(watch_options(root)).next().await),
+        RouteId::Watch => drop(client.watch(watch_options(namespace)).next().await),
         RouteId::VerifyAudit => drop(client.verify_audit(None).await),
-        RouteId::IssueKey => drop(client.issue_key(&issued()).await),
-        RouteId::ListKeys => drop(client.issued_keys(&first).await),
+        RouteId::IssueKey => drop(client.issue_key(&issue_key_body()).await),
+        RouteId::ListKeys => drop(client.issued_keys(&first_page).await),
         RouteId::RevokeKey => drop(client.revoke_key("bot").await),
         RouteId::ClusterStatus => drop(client.cluster_status().await),
         RouteId::ReadIdentity => drop(client.identity().await),
@@ -182,7 +188,7 @@ async fn call(client: &Client, id: RouteId) -> bool {
     true
 }
 
-fn text() -> NewValue {
+fn text_value() -> NewValue {
     NewValue::Text("blue".to_owned())
 }
 
@@ -190,7 +196,7 @@ fn json(text: &str) -> Box<RawValue> {
     RawValue::from_string(text.to_owned()).expect("JSON")
 }
 
-fn back() -> RollbackBody {
+fn rollback_body() -> RollbackBody {
     RollbackBody {
         to_version: 1,
         comment: None,
@@ -201,7 +207,7 @@ fn settings() -> NamespaceSettings {
     NamespaceSettings::from_governance(Governance::inherited())
 }
 
-fn everything(namespace: NamespacePath) -> WatchOptions {
+fn watch_options(namespace: NamespacePath) -> WatchOptions {
     WatchOptions {
         namespace,
         recursive: true,
@@ -211,7 +217,7 @@ fn everything(namespace: NamespacePath) -> WatchOptions {
     }
 }
 
-fn issued() -> IssueKeyBody {
+fn issue_key_body() -> IssueKeyBody {
     serde_json::from_str("{\"name\":\"bot\",\"environment\":\"test\"}").expect("a body")
 }
 
@@ -221,14 +227,14 @@ fn stamp_key() -> StampKey {
 }
 
 /// The pattern that a route is called at: what is there under two names has one method.
-fn pattern(route: &Route) -> String {
+fn canonical_pattern(route: &Route) -> String {
     route
         .pattern
         .replace("/admin/audit", "/audit")
         .replace("/admin/rollback", "/rollback/{*path}")
 }
 
-fn fits(pattern: &str, path: &str) -> bool {
+fn matches_pattern(pattern: &str, path: &str) -> bool {
     let path = path.split('?').next().unwrap_or("");
     let (mut wanted, mut found) = (pattern.split('/'), path.split('/'));
     loop {
@@ -243,14 +249,14 @@ fn fits(pattern: &str, path: &str) -> bool {
 }
 
 #[tokio::test]
-async fn every_route_has_a_method_that_calls_it() {
-    let (client, sent) = recorded();
-    let courier = CourierClient::over(client.transport.clone());
+async fn every_route_has_matching_client_method() {
+    let (client, sent) = recording_client();
+    let operator_client = OperatorClient::from_transport(client.transport.clone());
     // Spring has its own client.
     for route in ROUTES.iter().filter(|route| !route.is_spring()) {
         let is_called = match route.port {
-            Port::Public => call(&client, route.id).await,
-            Port::Internal => courier::call(&courier, route.id).await,
+            Port::Public => call_route(&client, route.id).await,
+            Port::Internal => operator::call_route(&operator_client, route.id).await,
             // Text for Prometheus, which does not log in.
             Port::Metrics => continue,
         };
@@ -258,7 +264,11 @@ async fn every_route_has_a_method_that_calls_it() {
         let sent = sent.recv().expect("it was sent");
         let (method, path) = (&sent.method, &sent.path);
         assert_eq!(method, route.method.name(), "{:?}", route.id);
-        assert!(fits(&pattern(route), path), "{:?}: {path}", route.id);
+        assert!(
+            matches_pattern(&canonical_pattern(route), path),
+            "{:?}: {path}",
+            route.id
+        );
         let is_public = route.port == Port::Public;
         let is_write = route.method != Method::Get;
         let has_key = sent.header("idempotency-key").is_some();

@@ -20,12 +20,12 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// After this long without an acknowledged byte the kernel gives a connection up.
 const TCP_USER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Idle connections are closed before a restarted node would reset them.
-const POOL_IDLE: Duration = Duration::from_secs(20);
+const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// A problem is never larger; what answers more is not a node.
 const MAX_PROBLEM_BYTES: usize = 64 * 1024;
 
 /// Header with the log index that an answer has seen.
-pub(super) const INDEX: &str = "confman-index";
+pub(super) const INDEX_HEADER: &str = "confman-index";
 
 /// Header that tells a repeated write from a new one.
 pub(super) const IDEMPOTENCY_KEY: &str = "idempotency-key";
@@ -35,7 +35,7 @@ pub(super) const JSON: &str = "application/json";
 
 /// Whether a call that was sent and not answered may have changed something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Effect {
+pub(super) enum RequestKind {
     /// Reads may be repeated elsewhere.
     Read,
     /// The fate of a write that was sent is unknown.
@@ -44,21 +44,21 @@ pub(super) enum Effect {
 
 /// How long an answer may take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Patience {
+pub(super) enum TimeoutMode {
     /// As long as any.
-    Usual,
+    Standard,
     /// So much longer, since it waits for something.
-    Longer(Duration),
+    LongPoll(Duration),
     /// Its beginning as long as any; the rest comes when it comes.
     Stream,
 }
 
 /// A request before an endpoint is chosen.
-pub(super) struct Call {
-    pub(super) effect: Effect,
-    pub(super) patience: Patience,
+pub(super) struct ClientRequest {
+    pub(super) kind: RequestKind,
+    pub(super) timeout_mode: TimeoutMode,
     /// What is an answer and no problem, beside what is successful.
-    pub(super) is_answer: fn(&Response) -> bool,
+    pub(super) is_expected: fn(&Response) -> bool,
     pub(super) method: Method,
     /// Path and query.
     pub(super) path: String,
@@ -70,12 +70,12 @@ pub(super) struct Call {
     pub(super) session: Option<Session>,
 }
 
-impl Call {
+impl ClientRequest {
     pub(super) fn read(path: impl Into<String>) -> Self {
         Self {
-            effect: Effect::Read,
-            patience: Patience::Usual,
-            is_answer: |_| false,
+            kind: RequestKind::Read,
+            timeout_mode: TimeoutMode::Standard,
+            is_expected: |_| false,
             media_type: JSON,
             method: Method::GET,
             path: path.into(),
@@ -87,9 +87,9 @@ impl Call {
 
     pub(super) fn write(method: Method, path: impl Into<String>, body: Vec<u8>) -> Self {
         Self {
-            effect: Effect::Write,
-            patience: Patience::Usual,
-            is_answer: |_| false,
+            kind: RequestKind::Write,
+            timeout_mode: TimeoutMode::Standard,
+            is_expected: |_| false,
             media_type: JSON,
             method,
             path: path.into(),
@@ -100,7 +100,7 @@ impl Call {
     }
 
     /// What a login proof covers of this call when it is sent to `url`.
-    fn head(&self, url: &Url) -> RequestHead {
+    fn signed_head(&self, url: &Url) -> RequestHead {
         let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
         RequestHead::new(self.method.as_str(), format!("{}{query}", url.path()), |wanted| {
             if wanted == "content-type" {
@@ -148,7 +148,7 @@ impl Transport {
             .connect_timeout(CONNECT_TIMEOUT.min(timeout))
             .tcp_user_timeout(TCP_USER_TIMEOUT)
             .tcp_nodelay(true)
-            .pool_idle_timeout(POOL_IDLE)
+            .pool_idle_timeout(POOL_IDLE_TIMEOUT)
             .build()
             .map_err(BuildError::Http)?;
         Ok(Self {
@@ -160,7 +160,7 @@ impl Transport {
     }
 
     /// The same pool, restricted to one endpoint.
-    pub(super) fn only(&self, endpoint: &str) -> Result<Self, BuildError> {
+    pub(super) fn for_endpoint(&self, endpoint: &str) -> Result<Self, BuildError> {
         Ok(Self {
             endpoints: Arc::from([parse_endpoint(endpoint)?]),
             preferred: Arc::new(AtomicUsize::new(0)),
@@ -173,70 +173,73 @@ impl Transport {
     }
 
     /// Sends `call`, and once more with a new login if a node refuses the current one: such a refusal changes nothing.
-    pub(super) async fn send(&self, call: &Call) -> Result<Response, ClientError> {
-        let answer = self.send_to_any(call).await;
-        if let (Err(error), Some(session)) = (&answer, &call.session)
-            && session.discard_if_refused(error).await
+    pub(super) async fn send(&self, request: &ClientRequest) -> Result<Response, ClientError> {
+        let result = self.send_to_any(request).await;
+        if let (Err(error), Some(session)) = (&result, &request.session)
+            && session.discard_if_rejected(error).await
         {
-            return Box::pin(self.send_to_any(call)).await;
+            return Box::pin(self.send_to_any(request)).await;
         }
-        answer
+        result
     }
 
     /// The first answer that is no reason to ask another endpoint.
-    async fn send_to_any(&self, call: &Call) -> Result<Response, ClientError> {
+    async fn send_to_any(&self, request: &ClientRequest) -> Result<Response, ClientError> {
         let first = self.preferred.load(Ordering::Relaxed);
-        let mut last = ClientError::Unreachable("no endpoint".to_owned());
+        let mut last_error = ClientError::Unreachable("no endpoint".to_owned());
         for offset in 0..self.endpoints.len() {
             let index = (first + offset) % self.endpoints.len();
-            match self.send_to(&self.endpoints[index], call).await {
+            match self.send_to(&self.endpoints[index], request).await {
                 Ok(response) => {
                     self.preferred.store(index, Ordering::Relaxed);
                     return Ok(response);
                 }
-                Err(error) if tells_nothing_about_others(&error) => last = error,
+                Err(error) if should_fail_over(&error) => last_error = error,
                 Err(error) => return Err(error),
             }
         }
-        Err(last)
+        Err(last_error)
     }
 
-    async fn send_to(&self, endpoint: &Url, call: &Call) -> Result<Response, ClientError> {
+    async fn send_to(&self, endpoint: &Url, client_request: &ClientRequest) -> Result<Response, ClientError> {
         let url = endpoint
-            .join(&call.path)
-            .map_err(|error| ClientError::Unreachable(format!("{}: {error}", call.path)))?;
-        let mut request = self.http.request(call.method.clone(), url.clone());
-        if let Some(session) = &call.session {
-            let token = session.token(call.head(&url), call.body.as_deref().unwrap_or_default());
-            request = request.bearer_auth(Box::pin(token).await?);
+            .join(&client_request.path)
+            .map_err(|error| ClientError::Unreachable(format!("{}: {error}", client_request.path)))?;
+        let mut builder = self.http.request(client_request.method.clone(), url.clone());
+        if let Some(session) = &client_request.session {
+            let token = session.token(
+                client_request.signed_head(&url),
+                client_request.body.as_deref().unwrap_or_default(),
+            );
+            builder = builder.bearer_auth(Box::pin(token).await?);
         }
-        match call.patience {
-            Patience::Usual => request = request.timeout(self.timeout),
-            Patience::Longer(wait) => request = request.timeout(self.timeout + wait),
-            Patience::Stream => {}
+        match client_request.timeout_mode {
+            TimeoutMode::Standard => builder = builder.timeout(self.timeout),
+            TimeoutMode::LongPoll(wait) => builder = builder.timeout(self.timeout + wait),
+            TimeoutMode::Stream => {}
         }
-        for (name, value) in &call.headers {
-            request = request.header(*name, value);
+        for (name, value) in &client_request.headers {
+            builder = builder.header(*name, value);
         }
-        if let Some(body) = &call.body {
-            request = request
-                .header(reqwest::header::CONTENT_TYPE, call.media_type)
+        if let Some(body) = &client_request.body {
+            builder = builder
+                .header(reqwest::header::CONTENT_TYPE, client_request.media_type)
                 .body(body.clone());
         }
-        let answer = match call.patience {
-            Patience::Usual | Patience::Longer(_) => request.send().await,
-            Patience::Stream => match tokio::time::timeout(self.timeout, request.send()).await {
-                Ok(answer) => answer,
-                Err(_) => return Err(lost(call.effect, "no answer in time".to_owned())),
+        let result = match client_request.timeout_mode {
+            TimeoutMode::Standard | TimeoutMode::LongPoll(_) => builder.send().await,
+            TimeoutMode::Stream => match tokio::time::timeout(self.timeout, builder.send()).await {
+                Ok(result) => result,
+                Err(_) => return Err(lost_response_error(client_request.kind, "no answer in time".to_owned())),
             },
         };
-        match answer {
+        match result {
             Ok(response) if response.status().is_success() || response.status() == StatusCode::NOT_MODIFIED => {
                 Ok(response)
             }
-            Ok(response) if (call.is_answer)(&response) => Ok(response),
-            Ok(response) => Err(read_problem(response, call.effect).await),
-            Err(error) => Err(classify(&error, call.effect)),
+            Ok(response) if (client_request.is_expected)(&response) => Ok(response),
+            Ok(response) => Err(read_problem(response, client_request.kind).await),
+            Err(error) => Err(classify_error(&error, client_request.kind)),
         }
     }
 }
@@ -244,23 +247,23 @@ impl Transport {
 /// Reads a JSON body; a body that breaks off leaves the outcome of a write unknown.
 pub(super) async fn read_json<T: serde::de::DeserializeOwned>(
     response: Response,
-    effect: Effect,
+    kind: RequestKind,
 ) -> Result<T, ClientError> {
-    let bytes = read_bytes(response, effect).await?;
-    serde_json::from_slice(&bytes).map_err(|error| match effect {
-        Effect::Read => ClientError::Unreadable(error.to_string()),
-        Effect::Write => ClientError::OutcomeUnknown(format!("the answer cannot be read: {error}")),
+    let bytes = read_bytes(response, kind).await?;
+    serde_json::from_slice(&bytes).map_err(|error| match kind {
+        RequestKind::Read => ClientError::Unreadable(error.to_string()),
+        RequestKind::Write => ClientError::OutcomeUnknown(format!("the answer cannot be read: {error}")),
     })
 }
 
 /// Reads a body of text; one that breaks off is like one of JSON.
-pub(super) async fn read_text(response: Response, effect: Effect) -> Result<String, ClientError> {
-    response.text().await.map_err(|error| classify(&error, effect))
+pub(super) async fn read_text(response: Response, kind: RequestKind) -> Result<String, ClientError> {
+    response.text().await.map_err(|error| classify_error(&error, kind))
 }
 
 /// Reads a body as it is; one that breaks off is like one of JSON.
-pub(super) async fn read_bytes(response: Response, effect: Effect) -> Result<Vec<u8>, ClientError> {
-    let bytes = response.bytes().await.map_err(|error| classify(&error, effect))?;
+pub(super) async fn read_bytes(response: Response, kind: RequestKind) -> Result<Vec<u8>, ClientError> {
+    let bytes = response.bytes().await.map_err(|error| classify_error(&error, kind))?;
     Ok(bytes.to_vec())
 }
 
@@ -268,7 +271,7 @@ pub(super) async fn read_bytes(response: Response, effect: Effect) -> Result<Vec
 pub(super) fn tls_config(ca_pem: Option<&[u8]>, identity: Option<(&[u8], &[u8])>) -> Result<ClientConfig, BuildError> {
     let mut roots = RootCertStore::empty();
     for certificate in ca_pem
-        .map(|pem| certificates("CA", pem))
+        .map(|pem| parse_certificates("CA", pem))
         .transpose()?
         .unwrap_or_default()
     {
@@ -287,13 +290,13 @@ pub(super) fn tls_config(ca_pem: Option<&[u8]>, identity: Option<(&[u8], &[u8])>
                 detail: error.to_string(),
             })?;
             builder
-                .with_client_auth_cert(certificates("client certificate", chain)?, key)
+                .with_client_auth_cert(parse_certificates("client certificate", chain)?, key)
                 .map_err(BuildError::Tls)
         }
     }
 }
 
-fn certificates(what: &'static str, pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, BuildError> {
+fn parse_certificates(what: &'static str, pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, BuildError> {
     let bad = |detail: String| BuildError::BadPem { what, detail };
     let found: Vec<_> = CertificateDer::pem_slice_iter(pem)
         .collect::<Result<_, _>>()
@@ -314,7 +317,7 @@ fn parse_endpoint(endpoint: &str) -> Result<Url, BuildError> {
 }
 
 /// Another endpoint may do better: this one was not reached, or knows no leader.
-fn tells_nothing_about_others(error: &ClientError) -> bool {
+fn should_fail_over(error: &ClientError) -> bool {
     match error {
         ClientError::Unreachable(_) => true,
         ClientError::Problem(problem) => match problem.kind() {
@@ -327,23 +330,23 @@ fn tells_nothing_about_others(error: &ClientError) -> bool {
     }
 }
 
-fn classify(error: &reqwest::Error, effect: Effect) -> ClientError {
+fn classify_error(error: &reqwest::Error, kind: RequestKind) -> ClientError {
     let text = with_causes(error);
     if error.is_connect() || error.is_builder() {
         ClientError::Unreachable(text)
     } else {
-        lost(effect, text)
+        lost_response_error(kind, text)
     }
 }
 
-fn lost(effect: Effect, text: String) -> ClientError {
-    match effect {
-        Effect::Read => ClientError::Unreachable(text),
-        Effect::Write => ClientError::OutcomeUnknown(text),
+fn lost_response_error(kind: RequestKind, text: String) -> ClientError {
+    match kind {
+        RequestKind::Read => ClientError::Unreachable(text),
+        RequestKind::Write => ClientError::OutcomeUnknown(text),
     }
 }
 
-async fn read_problem(response: Response, effect: Effect) -> ClientError {
+async fn read_problem(response: Response, kind: RequestKind) -> ClientError {
     let status = response.status();
     let parsed = match response.bytes().await {
         Ok(bytes) if bytes.len() <= MAX_PROBLEM_BYTES => serde_json::from_slice::<Problem>(&bytes).ok(),
@@ -352,12 +355,12 @@ async fn read_problem(response: Response, effect: Effect) -> ClientError {
     let Some(mut problem) = parsed else {
         // Not one of ours: a proxy in between, perhaps. A gateway may have passed the request on.
         return match status.as_u16() {
-            502 | 504 => lost(effect, format!("a gateway answered {status}")),
-            _ => ClientError::Problem(Box::new(foreign_problem(status))),
+            502 | 504 => lost_response_error(kind, format!("a gateway answered {status}")),
+            _ => ClientError::Problem(Box::new(problem_from_status(status))),
         };
     };
     if problem.kind() == Some(ProblemType::OutcomeUnknown) {
-        return lost(effect, problem.detail);
+        return lost_response_error(kind, problem.detail);
     }
     match problem.rejection.take() {
         Some(rejection) => {
@@ -368,7 +371,7 @@ async fn read_problem(response: Response, effect: Effect) -> ClientError {
     }
 }
 
-fn foreign_problem(status: StatusCode) -> Problem {
+fn problem_from_status(status: StatusCode) -> Problem {
     Problem {
         type_uri: "about:blank".to_owned(),
         title: status.canonical_reason().unwrap_or("unknown status").to_owned(),

@@ -13,18 +13,18 @@ use crate::watch::{
     CLOSED, ChangeKind, ChangeView, ClosedReason, ClosedView, EVENT_STREAM, READY, RESET, ReadyView, ResetView,
 };
 
-use super::events::{Event, Events};
-use super::public::path;
-use super::transport::{Call, Patience, Transport};
+use super::events::{Event, EventDecoder};
+use super::public::resource_path;
+use super::transport::{ClientRequest, TimeoutMode, Transport};
 use super::{Client, ClientError};
 
 const LAST_EVENT_ID: &str = "last-event-id";
 /// A stream that is silent for so many heartbeats is dead.
-const SILENT_BEATS: u32 = 3;
+const MAX_MISSED_HEARTBEATS: u32 = 3;
 /// Pause before the first try to connect again, where the node has said nothing else; doubled from try to try.
-const PAUSE: Duration = Duration::from_millis(200);
+const INITIAL_RECONNECT_DELAY: Duration = Duration::from_millis(200);
 /// Longest pause.
-const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+const MAX_RECONNECT_DELAY: Duration = Duration::from_secs(10);
 
 /// What to watch.
 #[derive(Clone, Debug)]
@@ -43,7 +43,7 @@ pub struct WatchOptions {
 
 /// What a watch gives.
 #[derive(Debug)]
-pub enum Watched {
+pub enum WatchEvent {
     /// Everything up to this index is older than what follows. Said once.
     Ready(u64),
     /// A change, with its id.
@@ -56,14 +56,14 @@ pub enum Watched {
 pub struct Watch {
     transport: Transport,
     /// What opens the stream, but for where it goes on.
-    call: Call,
+    request: ClientRequest,
     /// Id of the last event that was given out.
     last_id: Option<String>,
     /// Said once that it is ready.
     is_ready: bool,
-    events: Events,
+    events: EventDecoder,
     /// Connection attempts since the last event.
-    tries: u32,
+    attempts: u32,
 }
 
 impl Client {
@@ -83,23 +83,23 @@ impl Client {
             format!("&types={}", types.join(","))
         };
         let query = format!("recursive={recursive}&values={values}{types}");
-        let call = self.call(format!("{}?{query}", path("watch", &namespace)));
-        Watch::over(self.transport.clone(), call, from)
+        let request = self.read_request(format!("{}?{query}", resource_path("watch", &namespace)));
+        Watch::new(self.transport.clone(), request, from)
     }
 }
 
 impl Watch {
     /// A watch of what `call` asks for, from behind the event `from` on.
-    pub(super) fn over(transport: Transport, mut call: Call, from: Option<String>) -> Self {
-        call.patience = Patience::Stream;
-        call.headers.push(("accept", EVENT_STREAM.to_owned()));
+    pub(super) fn new(transport: Transport, mut request: ClientRequest, from: Option<String>) -> Self {
+        request.timeout_mode = TimeoutMode::Stream;
+        request.headers.push(("accept", EVENT_STREAM.to_owned()));
         Self {
             transport,
-            call,
+            request,
             last_id: from,
             is_ready: false,
-            events: Events::default(),
-            tries: 0,
+            events: EventDecoder::default(),
+            attempts: 0,
         }
     }
 
@@ -110,12 +110,12 @@ impl Watch {
 
     /// What comes next. Waits as long as it takes, also for a node that answers; an error is final: the caller may not
     /// watch this (any more), or what was asked for is not valid.
-    pub async fn next(&mut self) -> Result<Watched, ClientError> {
+    pub async fn next(&mut self) -> Result<WatchEvent, ClientError> {
         loop {
             while let Some(event) = self.events.next().await {
-                self.tries = 0;
-                if let Some(watched) = self.take(event)? {
-                    return Ok(watched);
+                self.attempts = 0;
+                if let Some(decoded) = self.handle_event(event)? {
+                    return Ok(decoded);
                 }
             }
             self.connect().await?;
@@ -123,16 +123,16 @@ impl Watch {
     }
 
     /// What `event` means for the caller; nothing for what only the connection is about.
-    fn take(&mut self, event: Event) -> Result<Option<Watched>, ClientError> {
-        let watched = if event.name == READY {
-            let ReadyView { index } = read(&event)?;
+    fn handle_event(&mut self, event: Event) -> Result<Option<WatchEvent>, ClientError> {
+        let decoded = if event.name == READY {
+            let ReadyView { index } = parse_event(&event)?;
             let first = !std::mem::replace(&mut self.is_ready, true);
-            first.then_some(Watched::Ready(index))
+            first.then_some(WatchEvent::Ready(index))
         } else if event.name == RESET {
             self.is_ready = true;
-            Some(Watched::Reset(read(&event)?))
+            Some(WatchEvent::Reset(parse_event(&event)?))
         } else if event.name == CLOSED {
-            let ClosedView { reason } = read(&event)?;
+            let ClosedView { reason } = parse_event(&event)?;
             match reason {
                 // The next connection says why, if it does not work.
                 ClosedReason::AccessLost
@@ -141,13 +141,13 @@ impl Watch {
                 | ClosedReason::Failed => {
                     self.events.disconnect();
                     // It works, and would end the next one as soon.
-                    self.tries = self.tries.max(1);
+                    self.attempts = self.attempts.max(1);
                 }
             }
             None
         } else if ChangeKind::parse(&event.name).is_some() {
             let id = event.id.clone().unwrap_or_default();
-            Some(Watched::Change(id, Box::new(read(&event)?)))
+            Some(WatchEvent::Change(id, Box::new(parse_event(&event)?)))
         } else {
             // Of a newer node: not asked for, so not missed.
             None
@@ -155,19 +155,19 @@ impl Watch {
         if event.id.is_some() {
             self.last_id = event.id;
         }
-        Ok(watched)
+        Ok(decoded)
     }
 
     async fn connect(&mut self) -> Result<(), ClientError> {
-        if self.tries > 0 {
-            let pause = self.events.retry().unwrap_or(PAUSE);
-            sleep((pause * 2_u32.saturating_pow(self.tries.min(8) - 1)).min(LONGEST_PAUSE)).await;
+        if self.attempts > 0 {
+            let delay = self.events.retry().unwrap_or(INITIAL_RECONNECT_DELAY);
+            sleep((delay * 2_u32.saturating_pow(self.attempts.min(8) - 1)).min(MAX_RECONNECT_DELAY)).await;
         }
-        self.tries = self.tries.saturating_add(1);
-        self.call.headers.retain(|(name, _)| *name != LAST_EVENT_ID);
+        self.attempts = self.attempts.saturating_add(1);
+        self.request.headers.retain(|(name, _)| *name != LAST_EVENT_ID);
         let last_id = self.last_id.iter().map(|id| (LAST_EVENT_ID, id.clone()));
-        self.call.headers.extend(last_id);
-        match self.transport.send(&self.call).await {
+        self.request.headers.extend(last_id);
+        match self.transport.send(&self.request).await {
             Ok(response) => {
                 self.events.connect(chunks(response));
                 Ok(())
@@ -178,7 +178,7 @@ impl Watch {
     }
 }
 
-fn read<'e, T: serde::Deserialize<'e>>(event: &'e Event) -> Result<T, ClientError> {
+fn parse_event<'e, T: serde::Deserialize<'e>>(event: &'e Event) -> Result<T, ClientError> {
     let unreadable = |error| ClientError::Unreadable(format!("an event {}: {error}", event.name));
     serde_json::from_str(&event.data).map_err(unreadable)
 }
@@ -186,8 +186,8 @@ fn read<'e, T: serde::Deserialize<'e>>(event: &'e Event) -> Result<T, ClientErro
 /// The body, until it ends, breaks or falls silent. Heartbeats are comments, which the decoder drops, so the timeout is here.
 fn chunks(response: Response) -> impl Stream<Item = Bytes> {
     futures::stream::unfold(response, |mut response| async {
-        let silence = limits::HEARTBEAT.time() * SILENT_BEATS;
-        let chunk = timeout(silence, response.chunk()).await.ok()?.ok()??;
+        let idle_timeout = limits::HEARTBEAT.duration() * MAX_MISSED_HEARTBEATS;
+        let chunk = timeout(idle_timeout, response.chunk()).await.ok()?.ok()??;
         Some((chunk, response))
     })
 }

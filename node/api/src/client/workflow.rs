@@ -5,7 +5,7 @@ use confman_core::ids::RequestId;
 use reqwest::Method;
 
 use super::query::Query;
-use super::transport::Call;
+use super::transport::ClientRequest;
 use super::{Client, ClientError};
 use crate::change_set::ChangeSetBody;
 use crate::parse::ParsedView;
@@ -14,20 +14,20 @@ use crate::publish_request::{DecisionBody, OpenRequestBody, PublishRequestView};
 impl Client {
     /// Asks for a change of a key: of a value in the body, of a draft, a deletion or a rollback.
     pub async fn open_request(&self, body: &OpenRequestBody) -> Result<PublishRequestView, ClientError> {
-        let call = self.write_json(Method::POST, "/api/v1/publish-requests".to_owned(), body)?;
-        self.change(&call).await
+        let request = self.json_request(Method::POST, "/api/v1/publish-requests".to_owned(), body)?;
+        self.send_write(&request).await
     }
 
     /// Submits a change set.
     pub async fn open_change_set(&self, body: &ChangeSetBody) -> Result<PublishRequestView, ClientError> {
-        let call = self.write_json(Method::POST, "/api/v1/publish-requests".to_owned(), body)?;
-        self.change(&call).await
+        let request = self.json_request(Method::POST, "/api/v1/publish-requests".to_owned(), body)?;
+        self.send_write(&request).await
     }
 
     /// Validates a change set and returns the request that it would open, with its diff and impact.
     pub async fn plan_change_set(&self, body: &ChangeSetBody) -> Result<PublishRequestView, ClientError> {
-        let call = self.write_json(Method::POST, "/api/v1/publish-requests?dryRun=true".to_owned(), body)?;
-        self.change(&call).await
+        let request = self.json_request(Method::POST, "/api/v1/publish-requests?dryRun=true".to_owned(), body)?;
+        self.send_write(&request).await
     }
 
     /// Parses a configuration file into changes, and stores nothing. `options` are the route's query parameters, such as
@@ -36,12 +36,12 @@ impl Client {
         let query = options
             .iter()
             .fold(Query::default(), |query, (name, value)| query.with(name, Some(value)));
-        let call = Call {
+        let request = ClientRequest {
             media_type: "application/octet-stream",
             body: Some(file),
-            ..self.write(Method::POST, query.behind("/api/v1/parse"))
+            ..self.write_request(Method::POST, query.into_path("/api/v1/parse"))
         };
-        self.change(&call).await
+        self.send_write(&request).await
     }
 
     /// Agrees to a request whose content has this digest; the last approval that is needed may publish it.
@@ -106,7 +106,7 @@ impl Client {
             comment: comment.map(str::to_owned),
         };
         let path = format!("/api/v1/publish-requests/{id}/{action}");
-        let call = self.write_json(Method::POST, path, &body)?;
-        self.change(&call).await
+        let request = self.json_request(Method::POST, path, &body)?;
+        self.send_write(&request).await
     }
 }

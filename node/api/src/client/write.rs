@@ -6,8 +6,8 @@ use confman_core::proposal::Precondition;
 use reqwest::{Method, StatusCode};
 use serde_json::value::RawValue;
 
-use super::transport::{Call, Effect, JSON, read_json};
-use super::{Client, ClientError, Governed};
+use super::transport::{ClientRequest, JSON, RequestKind, read_json};
+use super::{Client, ClientError, GovernedResult};
 use crate::config::{MetaPatch, WrittenView};
 use crate::draft::DraftWrittenView;
 use crate::publish_request::{PublishRequestView, RollbackBody};
@@ -28,7 +28,7 @@ pub enum NewValue {
 
 /// What came of a rollback.
 #[derive(Clone, Debug)]
-pub enum RolledBack {
+pub enum RollbackResult {
     /// The old value is live again.
     Live(WrittenView),
     /// Others decide this request.
@@ -44,8 +44,8 @@ impl Client {
         value: NewValue,
         expected: Precondition,
     ) -> Result<WrittenView, ClientError> {
-        let call = self.write_new("config", namespace, key, value);
-        self.change(&call.expecting(expected)).await
+        let request = self.put_value_request("config", namespace, key, value);
+        self.send_write(&request.with_precondition(expected)).await
     }
 
     /// Deletes a key directly, where its namespace does not require approval.
@@ -55,20 +55,20 @@ impl Client {
         key: &ConfigKey,
         expected: Precondition,
     ) -> Result<WrittenView, ClientError> {
-        let call = self.write(Method::DELETE, format!("/api/v1/config{}", key_path(namespace, key)));
-        self.change(&call.expecting(expected)).await
+        let request = self.write_request(Method::DELETE, format!("/api/v1/config{}", key_path(namespace, key)));
+        self.send_write(&request.with_precondition(expected)).await
     }
 
     /// Changes what is said about a key beside its value; what clears `final` or a pin waits for others.
-    pub async fn describe(
+    pub async fn update_metadata(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         changes: &MetaPatch,
-    ) -> Result<Governed<EntryMeta>, ClientError> {
+    ) -> Result<GovernedResult<EntryMeta>, ClientError> {
         let path = format!("/api/v1/config{}", suffixed_path(namespace, key, META));
-        let call = self.write_json(Method::PATCH, path, changes)?;
-        self.govern(&call).await
+        let request = self.json_request(Method::PATCH, path, changes)?;
+        self.send_governed(&request).await
     }
 
     /// Writes the draft of a key.
@@ -79,8 +79,8 @@ impl Client {
         value: NewValue,
         expected: Precondition,
     ) -> Result<DraftWrittenView, ClientError> {
-        let call = self.write_new("drafts", namespace, key, value);
-        self.change(&call.expecting(expected)).await
+        let request = self.put_value_request("drafts", namespace, key, value);
+        self.send_write(&request.with_precondition(expected)).await
     }
 
     /// Throws the draft of a key away.
@@ -90,8 +90,11 @@ impl Client {
         key: &ConfigKey,
         expected: Precondition,
     ) -> Result<(), ClientError> {
-        let call = self.write(Method::DELETE, format!("/api/v1/drafts{}", key_path(namespace, key)));
-        self.transport.send(&call.expecting(expected)).await.map(drop)
+        let request = self.write_request(Method::DELETE, format!("/api/v1/drafts{}", key_path(namespace, key)));
+        self.transport
+            .send(&request.with_precondition(expected))
+            .await
+            .map(drop)
     }
 
     /// Goes back to an earlier version of a key: at once, or by a request where the namespace says so.
@@ -100,18 +103,24 @@ impl Client {
         namespace: &NamespacePath,
         key: &ConfigKey,
         body: &RollbackBody,
-    ) -> Result<RolledBack, ClientError> {
+    ) -> Result<RollbackResult, ClientError> {
         let path = format!("/api/v1/rollback{}", key_path(namespace, key));
-        let call = self.write_json(Method::POST, path, body)?;
-        let response = self.transport.send(&call).await?;
+        let rollback = self.json_request(Method::POST, path, body)?;
+        let response = self.transport.send(&rollback).await?;
         if response.status() == StatusCode::ACCEPTED {
-            let request = read_json(response, Effect::Write).await?;
-            return Ok(RolledBack::Pending(Box::new(request)));
+            let request = read_json(response, RequestKind::Write).await?;
+            return Ok(RollbackResult::Pending(Box::new(request)));
         }
-        read_json(response, Effect::Write).await.map(RolledBack::Live)
+        read_json(response, RequestKind::Write).await.map(RollbackResult::Live)
     }
 
-    fn write_new(&self, resource: &str, namespace: &NamespacePath, key: &ConfigKey, value: NewValue) -> Call {
+    fn put_value_request(
+        &self,
+        resource: &str,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        value: NewValue,
+    ) -> ClientRequest {
         let (media_type, query, body) = match value {
             NewValue::Json(json) => (JSON, "", json.get().as_bytes().to_vec()),
             // Nodes drop a byte-order mark from the start of a body.
@@ -120,13 +129,13 @@ impl Client {
             }
             NewValue::Text(text) => ("text/plain", "", text.into_bytes()),
             NewValue::Binary(bytes) => ("application/octet-stream", "", bytes),
-            NewValue::SecretRef(address) => ("text/plain", "?type=secret-ref", address.into_bytes()),
+            NewValue::SecretRef(reference) => ("text/plain", "?type=secret-ref", reference.into_bytes()),
         };
         let path = format!("/api/v1/{resource}{}{query}", key_path(namespace, key));
-        Call {
+        ClientRequest {
             media_type,
             body: Some(body),
-            ..self.write(Method::PUT, path)
+            ..self.write_request(Method::PUT, path)
         }
     }
 }

@@ -154,14 +154,14 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<ReviewView>()
         .schema_from::<PublishRequestItem>()
         .responses_from_iter(problems::components())
-        .schema("KeyPage", page("KeyView"))
-        .schema("EffectivePage", page("EffectiveValueView"))
-        .schema("VersionPage", page("VersionView"))
-        .schema("DraftPage", page("DraftView"))
-        .schema("PublishRequestPage", page("PublishRequestItem"))
-        .schema("AuditPage", page("AuditEvent"))
-        .schema("NamespacePage", page("NamespaceView"))
-        .schema("ApiKeyPage", page("ApiKeyView"))
+        .schema("KeyPage", page_schema("KeyView"))
+        .schema("EffectivePage", page_schema("EffectiveValueView"))
+        .schema("VersionPage", page_schema("VersionView"))
+        .schema("DraftPage", page_schema("DraftView"))
+        .schema("PublishRequestPage", page_schema("PublishRequestItem"))
+        .schema("AuditPage", page_schema("AuditEvent"))
+        .schema("NamespacePage", page_schema("NamespaceView"))
+        .schema("ApiKeyPage", page_schema("ApiKeyView"))
         .security_scheme(
             API_KEY_SCHEME,
             SecurityScheme::ApiKey(ApiKey::Header(ApiKeyValue::new("X-API-Key"))),
@@ -170,7 +170,7 @@ pub(super) fn components() -> ComponentsBuilder {
         .security_scheme(BEARER_SCHEME, SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer)))
 }
 
-fn page(item: &str) -> Schema {
+fn page_schema(item: &str) -> Schema {
     let items = utoipa::openapi::ArrayBuilder::new().items(Ref::from_schema_name(item));
     let object = ObjectBuilder::new()
         .property("items", items)

@@ -1,10 +1,10 @@
 //! Which request headers mean something to each route.
 
-use crate::routes::operation::IDEMPOTENT;
+use crate::routes::operation::IDEMPOTENCY_HEADERS;
 use crate::routes::{Route, RouteId};
 
 /// What `If-Match` is compared with, where it is.
-pub(super) fn precondition(route: &Route) -> Option<(&'static str, &'static str)> {
+pub(super) fn if_match(route: &Route) -> Option<(&'static str, &'static str)> {
     let about = if route.id == RouteId::WriteConfig {
         "digest in quotes that the live value must have"
     } else {
@@ -14,7 +14,7 @@ pub(super) fn precondition(route: &Route) -> Option<(&'static str, &'static str)
 }
 
 /// `If-None-Match` of a write, where there is one: not to replace what somebody else has just made.
-pub(super) fn absence(route: &Route) -> Option<(&'static str, &'static str)> {
+pub(super) fn if_none_match(route: &Route) -> Option<(&'static str, &'static str)> {
     let creates = matches!(
         route.id,
         RouteId::WriteConfig | RouteId::WriteDraft | RouteId::WriteNamespace | RouteId::WriteSchema
@@ -23,16 +23,16 @@ pub(super) fn absence(route: &Route) -> Option<(&'static str, &'static str)> {
 }
 
 /// Headers of the answer where the route succeeds, and what they say.
-pub(super) fn answered(route: &Route) -> impl Iterator<Item = (&'static str, &'static str)> {
+pub(super) fn response_headers(route: &Route) -> impl Iterator<Item = (&'static str, &'static str)> {
     use RouteId as Id;
-    let of = |ids: &[RouteId]| ids.contains(&route.id);
+    let is_one_of = |ids: &[RouteId]| ids.contains(&route.id);
     let reads = route.query.iter().any(|parameter| parameter.name == "consistency");
-    let writes = route.id == Id::IssueKey || route.id.operation().headers == IDEMPOTENT;
-    let values = of(&[Id::ReadConfig, Id::Effective]);
-    let tagged = of(&[Id::EffectiveRoot, Id::ReadDraft, Id::WriteDraft, Id::WriteConfig])
-        || of(&[Id::ReadNamespace, Id::WriteNamespace, Id::CreateNamespace])
-        || of(&[Id::ReadSchema, Id::WriteSchema]);
-    let located = of(&[Id::OpenPublishRequest, Id::CreateNamespace, Id::IssueKey]);
+    let writes = route.id == Id::IssueKey || route.id.operation().headers == IDEMPOTENCY_HEADERS;
+    let values = is_one_of(&[Id::ReadConfig, Id::Effective]);
+    let has_etag = is_one_of(&[Id::EffectiveRoot, Id::ReadDraft, Id::WriteDraft, Id::WriteConfig])
+        || is_one_of(&[Id::ReadNamespace, Id::WriteNamespace, Id::CreateNamespace])
+        || is_one_of(&[Id::ReadSchema, Id::WriteSchema]);
+    let has_location = is_one_of(&[Id::OpenPublishRequest, Id::CreateNamespace, Id::IssueKey]);
     let headers = [
         (reads, "Confman-Index", "log index that the answer has seen at least"),
         (
@@ -45,7 +45,7 @@ pub(super) fn answered(route: &Route) -> impl Iterator<Item = (&'static str, &'s
             "Confman-Age-Ms",
             "how long ago this was known to be the newest state",
         ),
-        (values || tagged, "ETag", "entity tag, for If-Match and If-None-Match"),
+        (values || has_etag, "ETag", "entity tag, for If-Match and If-None-Match"),
         (
             values || route.id == Id::WriteConfig,
             "Confman-Version",
@@ -61,7 +61,7 @@ pub(super) fn answered(route: &Route) -> impl Iterator<Item = (&'static str, &'s
             "Confman-Deprecated",
             "of a deprecated key: what to use instead, percent-encoded where it is not ASCII",
         ),
-        (located, "Location", "path of what was made"),
+        (has_location, "Location", "path of what was made"),
     ];
     headers
         .into_iter()

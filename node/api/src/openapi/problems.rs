@@ -9,14 +9,14 @@ use crate::problem::{PROBLEM_JSON, ProblemType};
 use crate::routes::{Access, Method, Port, ROUTES, Route};
 
 /// Of every route: its parameters are checked, its time is bounded, and a node may fail.
-const ALWAYS: &[ProblemType] = &[
+const COMMON_PROBLEMS: &[ProblemType] = &[
     ProblemType::InvalidParameter,
     ProblemType::RequestTimeout,
     ProblemType::HeaderTooLarge,
     ProblemType::Internal,
 ];
 /// Of a route that is not open to anyone.
-const KNOWN_CALLERS: &[ProblemType] = &[
+const AUTHENTICATION_PROBLEMS: &[ProblemType] = &[
     ProblemType::Unauthorized,
     ProblemType::Forbidden,
     ProblemType::RateLimited,
@@ -24,15 +24,15 @@ const KNOWN_CALLERS: &[ProblemType] = &[
     ProblemType::Overloaded,
 ];
 /// Of a route whose path names something.
-const NAMED: &[ProblemType] = &[ProblemType::InvalidPath, ProblemType::NotFound];
+const PATH_PROBLEMS: &[ProblemType] = &[ProblemType::InvalidPath, ProblemType::NotFound];
 /// Of a read that may wait until it is fresh enough.
-const FRESH: &[ProblemType] = &[ProblemType::NoLeader, ProblemType::TooStale];
+const CONSISTENCY_PROBLEMS: &[ProblemType] = &[ProblemType::NoLeader, ProblemType::TooStale];
 /// Of a read with several representations.
-const NEGOTIATED: &[ProblemType] = &[ProblemType::NotAcceptable];
+const NEGOTIATION_PROBLEMS: &[ProblemType] = &[ProblemType::NotAcceptable];
 /// Of a read that names how old its answer may be.
-const AGED: &[ProblemType] = &[ProblemType::TooStale];
+const MAX_AGE_PROBLEMS: &[ProblemType] = &[ProblemType::TooStale];
 /// Of a write: its body is checked, the rules may refuse it, and the cluster may be unable to do it.
-const WRITES: &[ProblemType] = &[
+const WRITE_PROBLEMS: &[ProblemType] = &[
     ProblemType::InvalidBody,
     ProblemType::SelfApproval,
     ProblemType::InvalidStamp,
@@ -53,7 +53,7 @@ const WRITES: &[ProblemType] = &[
 ];
 
 /// Every type that `route` may answer with, in the order of the table of types.
-pub(super) fn of(route: &Route) -> Vec<ProblemType> {
+pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
     let writes = match route.method {
         Method::Get => false,
         Method::Put | Method::Post | Method::Patch | Method::Delete => true,
@@ -61,11 +61,11 @@ pub(super) fn of(route: &Route) -> Vec<ProblemType> {
     let takes = |name: &str| route.query.iter().any(|parameter| parameter.name == name);
     let watches = route.pattern.starts_with("/api/v1/watch");
     let sets = [
-        (true, ALWAYS),
-        (route.access != Access::Open, KNOWN_CALLERS),
-        (route.pattern.contains('{'), NAMED),
-        (takes("consistency") || watches, FRESH),
-        (takes("maxAge"), AGED),
+        (true, COMMON_PROBLEMS),
+        (route.access != Access::Open, AUTHENTICATION_PROBLEMS),
+        (route.pattern.contains('{'), PATH_PROBLEMS),
+        (takes("consistency") || watches, CONSISTENCY_PROBLEMS),
+        (takes("maxAge"), MAX_AGE_PROBLEMS),
         // What the caller may not read is not there, the root included.
         (
             route.access == Access::Known && !writes && takes("consistency"),
@@ -73,9 +73,9 @@ pub(super) fn of(route: &Route) -> Vec<ProblemType> {
         ),
         (
             !writes && is_negotiated(route) || watches || route.is_spring(),
-            NEGOTIATED,
+            NEGOTIATION_PROBLEMS,
         ),
-        (writes, WRITES),
+        (writes, WRITE_PROBLEMS),
     ];
     let mut types: Vec<_> = sets
         .iter()
@@ -96,7 +96,7 @@ fn is_negotiated(route: &Route) -> bool {
 /// The types that `route` may answer with, by status.
 fn by_status(route: &Route) -> BTreeMap<u16, Vec<ProblemType>> {
     let mut by_status: BTreeMap<u16, Vec<ProblemType>> = BTreeMap::new();
-    for kind in of(route) {
+    for kind in problem_types(route) {
         by_status.entry(kind.status()).or_default().push(kind);
     }
     by_status
@@ -104,7 +104,7 @@ fn by_status(route: &Route) -> BTreeMap<u16, Vec<ProblemType>> {
 
 /// One response for each status of the problems of `route`, by its name in [`components`].
 pub(super) fn responses(route: &Route) -> impl Iterator<Item = (String, Ref)> {
-    let named = |(status, types): (u16, Vec<_>)| (status.to_string(), Ref::from_response_name(name(&types)));
+    let named = |(status, types): (u16, Vec<_>)| (status.to_string(), Ref::from_response_name(component_name(&types)));
     by_status(route).into_iter().map(named)
 }
 
@@ -112,11 +112,11 @@ pub(super) fn responses(route: &Route) -> impl Iterator<Item = (String, Ref)> {
 pub(super) fn components() -> BTreeMap<String, Response> {
     let public = ROUTES.iter().filter(|route| route.port == Port::Public);
     let types = public.flat_map(|route| by_status(route).into_values());
-    types.map(|types| (name(&types), response(&types))).collect()
+    types.map(|types| (component_name(&types), response(&types))).collect()
 }
 
 /// The names of the types, joined.
-fn name(types: &[ProblemType]) -> String {
+fn component_name(types: &[ProblemType]) -> String {
     let names: Vec<_> = types.iter().map(|kind| kind.name()).collect();
     names.join(".")
 }
@@ -142,8 +142,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_type_is_listed_at_some_route() {
-        let listed: Vec<_> = ROUTES.iter().flat_map(of).collect();
+    fn every_problem_type_is_listed_by_some_route() {
+        let listed: Vec<_> = ROUTES.iter().flat_map(problem_types).collect();
         // The answer to a call that has no route.
         let no_route = ProblemType::MethodNotAllowed;
         for kind in ProblemType::ALL.iter().filter(|kind| **kind != no_route) {
@@ -152,11 +152,11 @@ mod tests {
     }
 
     #[test]
-    fn an_open_read_lists_no_problem_of_writes() {
+    fn open_read_lists_only_common_problems() {
         let health = ROUTES
             .iter()
             .find(|route| route.pattern == "/health")
             .expect("it has a row");
-        assert_eq!(of(health), ALWAYS);
+        assert_eq!(problem_types(health), COMMON_PROBLEMS);
     }
 }

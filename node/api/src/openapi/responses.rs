@@ -8,7 +8,7 @@ use crate::routes::operation::Success;
 use crate::routes::{Route, RouteId};
 use crate::watch::EVENT_STREAM;
 
-use super::{any_content, headers, one_of, problems, reference, text_content};
+use super::{any_content, headers, one_of, problems, schema_ref, text_content};
 
 fn success(success: Success) -> (&'static str, Response) {
     match success {
@@ -19,7 +19,7 @@ fn success(success: Success) -> (&'static str, Response) {
         Success::ValueOrPage => ("200", value_or_page()),
         Success::ViewOrValue => ("200", view_or_value()),
         Success::Audit => ("200", audit()),
-        Success::Events => ("200", stream()),
+        Success::Events => ("200", event_stream()),
     }
 }
 
@@ -45,7 +45,7 @@ pub(super) fn responses(route: &Route) -> utoipa::openapi::Responses {
 
 /// `response` with the headers that `route` puts into it.
 fn with_headers(mut response: Response, route: &Route) -> Response {
-    for (name, about) in headers::answered(route) {
+    for (name, about) in headers::response_headers(route) {
         let text = ObjectBuilder::new().schema_type(Type::String);
         let header = HeaderBuilder::new().schema(Some(text)).description(Some(about));
         response.headers.insert(name.to_owned(), header.build().into());
@@ -74,7 +74,7 @@ fn value_or_page() -> Response {
         .description("a value, or a page of keys (KeyPage, in JSON or YAML)")
         .content("application/json", one_of(&["ConfigValueView", "KeyPage"]))
         // Clients generated from a released description expect one schema here.
-        .content("application/yaml", reference("ConfigValueView"))
+        .content("application/yaml", schema_ref("ConfigValueView"))
         .content("text/plain", text_content())
         .content("application/octet-stream", any_content())
         .build()
@@ -96,14 +96,14 @@ fn view_or_value() -> Response {
 fn audit() -> Response {
     ResponseBuilder::new()
         .description("a page of events, or an export as lines of JSON")
-        .content("application/json", reference("AuditPage"))
-        .content("application/yaml", reference("AuditPage"))
+        .content("application/json", schema_ref("AuditPage"))
+        .content("application/yaml", schema_ref("AuditPage"))
         .content("application/x-ndjson", text_content())
         .build()
 }
 
 /// Server-sent events, each with one line of JSON.
-fn stream() -> Response {
+fn event_stream() -> Response {
     let about = "events: `ready` first; `values`, `workflow` and `governance`; `reset`; `closed` last; a comment as \
                  heartbeat";
     let text = |about: &str| ObjectBuilder::new().schema_type(Type::String).description(Some(about));

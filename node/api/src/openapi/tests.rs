@@ -13,7 +13,7 @@ use confman_core::principal::Principal;
 use serde_json::{Value, json};
 
 /// Everything that can be set. Names that people choose are ones that stand for something anyway.
-fn settings(schema: SchemaBinding) -> NamespaceSettings {
+fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
     let webhook = json!({"name": "deploy", "url": "https://hooks.example.org", "secret": "deploy", "headers": {"url": "x"}, "values": true});
     NamespaceSettings {
         display_name: Some("Payments".to_owned()),
@@ -54,25 +54,27 @@ fn settings(schema: SchemaBinding) -> NamespaceSettings {
 }
 
 /// Names of the members in `value`, and of what schemas call `properties`.
-fn members(value: &Value, of_schemas: bool, found: &mut BTreeSet<String>) {
+fn collect_field_names(value: &Value, in_schemas: bool, found: &mut BTreeSet<String>) {
     match value {
         Value::Object(object) => {
             for (name, value) in object {
-                if !of_schemas {
+                if !in_schemas {
                     found.insert(name.clone());
                 } else if let Some(properties) = value.as_object().filter(|_| name == "properties") {
                     found.extend(properties.keys().cloned());
                 }
-                members(value, of_schemas, found);
+                collect_field_names(value, in_schemas, found);
             }
         }
-        Value::Array(items) => items.iter().for_each(|item| members(item, of_schemas, found)),
+        Value::Array(items) => items
+            .iter()
+            .for_each(|item| collect_field_names(item, in_schemas, found)),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
 }
 
 #[test]
-fn the_description_has_every_member_that_can_be_set_and_no_other() {
+fn settings_schemas_match_serialized_fields() {
     let document: Value = serde_json::from_str(&super::document()).expect("the document is JSON");
     let shapes = [
         "NamespaceSettings",
@@ -88,7 +90,7 @@ fn the_description_has_every_member_that_can_be_set_and_no_other() {
     ];
     let mut described = BTreeSet::new();
     for shape in shapes {
-        members(&document["components"]["schemas"][shape], true, &mut described);
+        collect_field_names(&document["components"]["schemas"][shape], true, &mut described);
     }
     let reference = SchemaReference {
         path: NamespacePath::root(),
@@ -96,14 +98,14 @@ fn the_description_has_every_member_that_can_be_set_and_no_other() {
     };
     let mut set = BTreeSet::new();
     for schema in [SchemaBinding::Inline("{}".to_owned()), SchemaBinding::Stored(reference)] {
-        let settings = serde_json::to_value(settings(schema)).expect("settings are JSON");
-        members(&settings, false, &mut set);
+        let settings = serde_json::to_value(full_settings(schema)).expect("settings are JSON");
+        collect_field_names(&settings, false, &mut set);
     }
     assert_eq!(described, set);
 }
 
 #[test]
-fn every_schema_and_response_that_is_named_is_there() {
+fn every_schema_and_response_reference_resolves() {
     let document: serde_json::Value = serde_json::from_str(&super::document()).expect("the document is JSON");
     let text = document.to_string();
     for kind in ["schemas", "responses"] {
@@ -116,7 +118,7 @@ fn every_schema_and_response_that_is_named_is_there() {
 
 /// `CONFMAN_WRITE_GENERATED=1 cargo test -p confman-api openapi` writes it again.
 #[test]
-fn the_committed_document_is_the_generated_one() {
+fn committed_document_matches_generated() {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("openapi.json");
     let generated = super::document();
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {

@@ -5,7 +5,7 @@ pub(crate) type Headers = &'static [(&'static str, &'static str)];
 /// Names of schemas: exactly one of them applies. Empty for any JSON.
 pub(crate) type Schemas = &'static [&'static str];
 /// Description and schema of a 202 response.
-type Accepted = Option<(&'static str, &'static str)>;
+type AcceptedResponse = Option<(&'static str, &'static str)>;
 
 /// What a route takes and returns.
 pub(crate) struct Operation {
@@ -14,7 +14,7 @@ pub(crate) struct Operation {
     pub(crate) body: Body,
     pub(crate) success: Success,
     /// The response when the change needs approval.
-    pub(crate) accepted: Accepted,
+    pub(crate) accepted: AcceptedResponse,
 }
 
 impl Operation {
@@ -53,10 +53,11 @@ pub(crate) enum Success {
     Events,
 }
 
-pub(super) const OPENS_REQUEST: Accepted = Some(("the request that others decide", "PublishRequestView"));
-pub(super) const LOOSENS: Accepted = Some(("it loosens governance, so others decide", "PendingView"));
+pub(super) const PENDING_REQUEST: AcceptedResponse = Some(("the request that others decide", "PublishRequestView"));
+pub(super) const PENDING_GOVERNANCE: AcceptedResponse =
+    Some(("it loosens governance, so others decide", "PendingView"));
 
-pub(crate) const IDEMPOTENT: Headers = &[(
+pub(crate) const IDEMPOTENCY_HEADERS: Headers = &[(
     "Idempotency-Key",
     "names this write: sent again within a day, it is done once and answered the same",
 )];

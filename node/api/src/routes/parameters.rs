@@ -260,20 +260,20 @@ pub(super) const BY_STATE: &[Parameter] = &[
     },
     LIMIT,
 ];
-const OF_NAMESPACE: Parameter = Parameter {
+const NAMESPACE: Parameter = Parameter {
     name: "namespace",
     about: "its path",
 };
-pub(super) const STANDING: &[Parameter] = &[OF_NAMESPACE];
-pub(super) const OF_OBJECT: &[Parameter] = &[
-    OF_NAMESPACE,
+pub(super) const NAMESPACE_STATUS: &[Parameter] = &[NAMESPACE];
+pub(super) const BY_OBJECT: &[Parameter] = &[
+    NAMESPACE,
     Parameter {
         name: "object",
         about: "also what this object has claimed: its Kubernetes namespace, a slash, its name",
     },
 ];
 pub(super) const PROJECTION: &[Parameter] = &[
-    OF_NAMESPACE,
+    NAMESPACE,
     Parameter {
         name: "format",
         about: "keys, json, yaml, dotenv, dotenv-docker, dotenv-node or properties",
@@ -284,7 +284,7 @@ pub(super) const PROJECTION: &[Parameter] = &[
     },
 ];
 pub(super) const PUBLICATIONS: &[Parameter] = &[
-    OF_NAMESPACE,
+    NAMESPACE,
     Parameter {
         name: "effective",
         about: "true to include what the namespace inherits",

@@ -12,31 +12,31 @@ use crate::tree::{self, Node};
 pub fn to_ini(document: &Map<String, Value>) -> Result<String, ExportError> {
     let mut out = String::new();
     for (name, value) in document.iter().filter(|(_, value)| !value.is_object()) {
-        out.push_str(&entry(name, value)?);
+        out.push_str(&render_entry(name, value)?);
     }
     for (name, value) in document {
         if let Value::Object(members) = value {
-            let header = checked(format!("\n[{name}]\n"), name, tree::Value::Map(Vec::new()))?;
+            let header = check_round_trip(format!("\n[{name}]\n"), name, tree::Value::Map(Vec::new()))?;
             out.push_str(if out.is_empty() { &header[1..] } else { &header });
             for (name, value) in members {
-                out.push_str(&entry(name, value)?);
+                out.push_str(&render_entry(name, value)?);
             }
         }
     }
     Ok(out)
 }
 
-fn entry(name: &str, value: &Value) -> Result<String, ExportError> {
+fn render_entry(name: &str, value: &Value) -> Result<String, ExportError> {
     if value.is_null() {
-        return checked(format!("{name}\n"), name, tree::Value::Null);
+        return check_round_trip(format!("{name}\n"), name, tree::Value::Null);
     }
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let line = format!("{name} = {}", text.replace('\n', "\n    "));
-    checked(format!("{}\n", line.trim_end()), name, tree::Value::Text(text))
+    check_round_trip(format!("{}\n", line.trim_end()), name, tree::Value::Text(text))
 }
 
 /// `written`, if it is read back as the member `name` with `value`.
-fn checked(written: String, name: &str, value: tree::Value) -> Result<String, ExportError> {
+fn check_round_trip(written: String, name: &str, value: tree::Value) -> Result<String, ExportError> {
     let expected = tree::Value::Map(vec![(name.to_owned(), Node::new(1, value))]);
     let read = read(&written, Some(Quotes::Keep), &mut Report::default());
     if read.is_ok_and(|read| read.value == expected) && !written.contains(['\r', '\0', '\u{feff}']) {

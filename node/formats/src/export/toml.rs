@@ -3,59 +3,63 @@
 use serde_json::{Map, Value};
 
 use super::ExportError;
-use crate::resolve::quoted;
+use crate::resolve::json_string;
 
 /// The TOML of `document`, which must have no null.
 pub fn to_toml(document: &Map<String, Value>) -> Result<String, ExportError> {
     let mut out = String::new();
-    table(document, "", &mut out)?;
+    write_table(document, "", &mut out)?;
     Ok(out.trim_start().to_owned())
 }
 
 /// Writes the members of the table whose header, with a dot at its end, is `path`.
-fn table(members: &Map<String, Value>, path: &str, out: &mut String) -> Result<(), ExportError> {
+fn write_table(members: &Map<String, Value>, path: &str, out: &mut String) -> Result<(), ExportError> {
     for (name, value) in members.iter().filter(|(_, value)| !value.is_object()) {
         let null = || ExportError::new(&format!("{path}{name}"), "TOML has no null");
-        out.extend([&key(name), " = ", &inline(value).ok_or_else(null)?, "\n"]);
+        out.extend([&render_key(name), " = ", &render_inline(value).ok_or_else(null)?, "\n"]);
     }
     for (name, value) in members {
         if let Value::Object(inner) = value {
-            let header = format!("{path}{}", key(name));
+            let header = format!("{path}{}", render_key(name));
             if inner.is_empty() || !inner.values().all(Value::is_object) {
                 out.extend(["\n[", &header, "]\n"]);
             }
-            table(inner, &format!("{header}."), out)?;
+            write_table(inner, &format!("{header}."), out)?;
         }
     }
     Ok(())
 }
 
-fn inline(value: &Value) -> Option<String> {
+fn render_inline(value: &Value) -> Option<String> {
     Some(match value {
         Value::Null => return None,
         Value::Bool(value) => value.to_string(),
         // TOML's integers are signed.
         Value::Number(number) if number.is_u64() && !number.is_i64() => format!("{number}.0"),
         Value::Number(number) => number.to_string(),
-        Value::String(text) => string(text),
-        Value::Array(items) => format!("[{}]", items.iter().map(inline).collect::<Option<Vec<_>>>()?.join(", ")),
+        Value::String(text) => render_string(text),
+        Value::Array(items) => format!(
+            "[{}]",
+            items.iter().map(render_inline).collect::<Option<Vec<_>>>()?.join(", ")
+        ),
         Value::Object(members) => {
             let members = members.iter();
-            let members = members.map(|(name, value)| Some(format!("{} = {}", key(name), inline(value)?)));
+            let members =
+                members.map(|(name, value)| Some(format!("{} = {}", render_key(name), render_inline(value)?)));
             format!("{{{}}}", members.collect::<Option<Vec<_>>>()?.join(", "))
         }
     })
 }
 
-fn key(name: &str) -> String {
+fn render_key(name: &str) -> String {
     let is_bare = !name.is_empty()
         && name
             .bytes()
             .all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
-    if is_bare { name.to_owned() } else { string(name) }
+    if is_bare { name.to_owned() } else { render_string(name) }
 }
 
 /// A JSON string is a TOML string, except that TOML also escapes DEL.
-fn string(text: &str) -> String {
-    quoted(text).replace('\u{7f}', "\\u007f")
+fn render_string(text: &str) -> String {
+    json_string(text).replace('\u{7f}', "\\u007f")
 }

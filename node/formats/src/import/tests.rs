@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::export::to_json;
 
-fn imported(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Imported {
+fn import_file(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> ImportResult {
     let mut options = Options::default();
     for (option, value) in query.split('&').filter_map(|pair| pair.split_once('=')) {
         options.set(option, value).expect("an option");
@@ -16,7 +16,7 @@ fn imported(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Imported {
 }
 
 fn values(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Value {
-    let imported = imported(name, bytes, query);
+    let imported = import_file(name, bytes, query);
     assert!(!imported.has_errors(), "{name}: {:?}", imported.messages);
     let entries = imported.entries.iter();
     entries
@@ -26,7 +26,7 @@ fn values(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Value {
 
 /// Each warning and error as its severity, line and the options that it offers.
 fn findings(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Vec<String> {
-    let messages = imported(name, bytes, query).messages.into_iter();
+    let messages = import_file(name, bytes, query).messages.into_iter();
     let messages = messages.filter(|message| message.severity > Severity::Note);
     let finding = |message: Message| {
         let options: BTreeSet<_> = message.fixes.iter().map(|fix| format!(" {}", fix.option)).collect();
@@ -41,7 +41,7 @@ fn findings(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Vec<String> {
 }
 
 #[test]
-fn encodings_line_ends_and_file_names_do_not_change_the_result() {
+fn encoding_line_endings_and_file_name_do_not_matter() {
     for (names, text) in [
         (
             &[".env", ".env.local", "PROD.ENV", "env.example"][..],
@@ -86,7 +86,7 @@ fn encodings_line_ends_and_file_names_do_not_change_the_result() {
 }
 
 #[test]
-fn dotenv_values_stay_strings_and_nothing_is_interpolated() {
+fn dotenv_values_stay_strings_without_interpolation() {
     let text = r#"A=1
 B="${A} \$A \"q\" \d" # comment
 C='C:\new' #comment
@@ -108,7 +108,7 @@ H=#fff
 }
 
 #[test]
-fn properties_are_read_as_java_reads_them() {
+fn properties_parse_as_in_java() {
     let text = "a=\\u00fc\\uD83D\\uDE00\nd e\nf=C:\\dir\ng=1,\\\n  # 2\n# h\\\ni=\\\\\nj==${a} \n";
     let expected = json!({"a": "ü😀", "d": "e", "f": "C:dir", "g": "1,# 2", "i": "\\", "j": "=${a} "});
     assert_eq!(values("a.properties", text, ""), expected);
@@ -123,7 +123,7 @@ fn properties_are_read_as_java_reads_them() {
 }
 
 #[test]
-fn ini_sections_are_objects_of_strings() {
+fn ini_sections_become_objects_of_strings() {
     let text = "top=1\n[db] ; c\n  host = \"h\" ; c\n  url: http://h?a=b\n[x]\nflag\n[db]\nport=1\n";
     let expected =
         |host| json!({"top": "1", "db": {"host": host, "url": "http://h?a=b", "port": "1"}, "x": {"flag": null}});
@@ -133,7 +133,7 @@ fn ini_sections_are_objects_of_strings() {
 }
 
 #[test]
-fn yaml_has_anchors_merge_keys_and_the_core_schema() {
+fn yaml_supports_anchors_merge_keys_and_core_schema() {
     let text = "a: &a {x: 1, y: 2}\nb: &b {x: 3, z: 4}\nc:\n  y: 5\n  <<: [*a, *b]\nd:\ne: !!str 1\nf: !!str\n\
                 g: ['1', 2001-01-01, 1.2.3, ~, TRUE, -.5, 8080:80]\n404: '<<'\n";
     let expected = json!({"a": {"x": 1, "y": 2}, "b": {"x": 3, "z": 4}, "c": {"x": 1, "y": 5, "z": 4}, "d": null,
@@ -142,9 +142,9 @@ fn yaml_has_anchors_merge_keys_and_the_core_schema() {
 }
 
 #[test]
-fn what_is_ambiguous_or_lossy_names_its_line_and_option() {
+fn ambiguous_input_reports_line_and_resolving_option() {
     let twice = "a: 1\n---\na: 2\n";
-    for (name, text, finding, option, settled) in [
+    for (name, text, finding, option, resolved) in [
         (
             ".env",
             "a=1\na=2\n",
@@ -238,12 +238,12 @@ fn what_is_ambiguous_or_lossy_names_its_line_and_option() {
     ] {
         assert_eq!(findings(name, text, ""), [finding], "{text}");
         assert_eq!(findings(name, text, option), [""; 0], "{text}");
-        assert_eq!(values(name, text, option), json!({"a": settled}), "{text}");
+        assert_eq!(values(name, text, option), json!({"a": resolved}), "{text}");
     }
 }
 
 #[test]
-fn what_cannot_be_kept_exactly_gets_a_warning() {
+fn lossy_input_produces_warning() {
     let id = "{\"a\": 1234567890123456789}";
     assert_eq!(
         values("a.json", id, "numbers=number"),
@@ -259,7 +259,7 @@ fn what_cannot_be_kept_exactly_gets_a_warning() {
 }
 
 #[test]
-fn a_broken_file_is_refused_with_its_line() {
+fn malformed_file_is_rejected_with_line_number() {
     for (name, bytes) in [
         (".env", &b"A=1\nB=\"open\nC=3\n"[..]),
         (".env", b"A=1\nB=\"open\nC=\"3\"\n"),
@@ -271,7 +271,7 @@ fn a_broken_file_is_refused_with_its_line() {
         ("a.yaml", b"a: 1\nb: {{ .Values.b }}\n"),
         ("a.yaml", b"a: 1\nb: &b [*b]\n"),
     ] {
-        let imported = imported(name, bytes, "");
+        let imported = import_file(name, bytes, "");
         let last = imported.messages.last().map(|message| (message.severity, message.line));
         assert_eq!(last, Some((Severity::Error, Some(2))), "{bytes:?}");
         assert!(imported.entries.is_empty());
@@ -279,13 +279,13 @@ fn a_broken_file_is_refused_with_its_line() {
 }
 
 #[test]
-fn credentials_are_left_out_on_request_and_never_quoted() {
+fn credentials_can_be_skipped_and_are_never_quoted() {
     let text = "db: {host: h, password: 1234567890123456789}\nport: 1\n";
     assert_eq!(
         values("a.yaml", text, "credentials=skip&flatten=."),
         json!({"db.host": "h", "port": 1})
     );
-    assert!(!format!("{:?}", imported("a.yaml", text, "").messages).contains("123456"));
+    assert!(!format!("{:?}", import_file("a.yaml", text, "").messages).contains("123456"));
     assert_eq!(
         findings("a.yaml", "a: 1\npassword: hunter2\n", "format=raw"),
         ["error 2 credentials"]
@@ -306,7 +306,7 @@ fn flattening_keeps_empty_values_and_finds_collisions() {
 }
 
 #[test]
-fn flattening_stops_at_names_that_cannot_be_keys() {
+fn flattening_stops_at_invalid_key_names() {
     let text = "ingress:\n  port: 80\n  annotations:\n    a: b\n    kubernetes.io/class: nginx\n";
     let expected = json!({"ingress.port": 80, "ingress.annotations": {"a": "b", "kubernetes.io/class": "nginx"}});
     assert_eq!(values("a.yaml", text, "flatten=."), expected);
@@ -314,7 +314,7 @@ fn flattening_stops_at_names_that_cannot_be_keys() {
 }
 
 #[test]
-fn credentials_are_found_in_env_lists_and_in_text_that_is_kept_as_binary() {
+fn credentials_are_found_in_env_lists_and_binary_text() {
     let text = "env:\n- name: PORT\n  value: '8080'\n- name: DB_PASSWORD\n  value: hunter2\n";
     assert_eq!(findings("a.yaml", text, ""), ["error 5 credentials"]);
     assert_eq!(
@@ -324,7 +324,7 @@ fn credentials_are_found_in_env_lists_and_in_text_that_is_kept_as_binary() {
 }
 
 #[test]
-fn a_consul_export_loses_its_folders() {
+fn consul_export_folders_are_stripped_or_flattened() {
     let entry = |key: &str, value: &[u8]| json!({"key": key, "flags": 0, "value": base64::prelude::BASE64_STANDARD.encode(value)});
     let export = json!([
         entry("shop/", b""),
@@ -342,7 +342,7 @@ fn a_consul_export_loses_its_folders() {
 }
 
 #[test]
-fn the_manifest_of_a_config_map_gives_its_entries() {
+fn config_map_manifest_imports_its_entries() {
     let manifest = "apiVersion: v1\nkind: ConfigMap\ndata:\n  v: 1.10\nbinaryData:\n  logo: /wA=\n";
     assert_eq!(values("-", manifest, ""), json!({"v": "1.10", "logo": "/wA="}));
     assert_eq!(findings("s.yaml", "apiVersion: v1\nkind: Secret\n", ""), ["error 1"]);
@@ -365,14 +365,14 @@ fn size_depth_and_alias_expansion_are_limited() {
         (".env", "#".repeat(limits::FILE_BYTES + 1), "2097152 bytes"),
         (".env", keys.join("\n"), "2000 keys"),
     ] {
-        let messages = imported(name, text, "").messages;
+        let messages = import_file(name, text, "").messages;
         assert!(
             messages.iter().any(|message| message.text.contains(expected)),
             "{messages:?}"
         );
     }
     assert_eq!(
-        imported(".env", "a=$B\n".repeat(500), "").messages.len(),
+        import_file(".env", "a=$B\n".repeat(500), "").messages.len(),
         limits::MESSAGES + 1
     );
 }

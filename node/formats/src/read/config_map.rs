@@ -8,7 +8,7 @@ use crate::tree::{Members, Node, Value};
 
 /// The kind of a manifest of Kubernetes' core API group.
 pub(crate) fn kind(document: &Node) -> Option<&str> {
-    let field = |name| document.member(name)?.value.written();
+    let field = |name| document.member(name)?.value.scalar_text();
     field("kind").filter(|_| field("apiVersion") == Some("v1"))
 }
 
@@ -16,7 +16,7 @@ pub(crate) fn kind(document: &Node) -> Option<&str> {
 pub(crate) fn members(document: &Node) -> Result<Members, Message> {
     if kind(document) != Some("ConfigMap") {
         let text = "expected the manifest of one ConfigMap; for a Secret, submit references with --secret-ref";
-        return Err(Message::error(text).at(document.line));
+        return Err(Message::error(text).at_line(document.line));
     }
     let mut members = Members::new();
     for field in ["data", "binaryData"] {
@@ -24,10 +24,10 @@ pub(crate) fn members(document: &Node) -> Result<Members, Message> {
             continue;
         };
         for (name, node) in entries {
-            let error = |text| Message::error(text).at(node.line).of(name);
+            let error = |text| Message::error(text).at_line(node.line).for_key(name);
             let text = node
                 .value
-                .written()
+                .scalar_text()
                 .ok_or_else(|| error("the value must be a string"))?;
             let value = if field == "data" {
                 Value::Text(text.to_owned())

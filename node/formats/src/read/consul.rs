@@ -19,27 +19,27 @@ pub(crate) fn is_export(document: &Node) -> bool {
 
 /// The keys below the chosen folder.
 pub(crate) fn members(document: &Node, options: &Options, report: &mut Report) -> Result<Members, Message> {
-    let malformed = |line| Message::error("expected the output of `consul kv export`").at(line);
+    let malformed = |line| Message::error("expected the output of `consul kv export`").at_line(line);
     let Value::List(entries) = &document.value else {
         return Err(malformed(document.line));
     };
     let mut keys = Vec::new();
     for entry in entries {
-        let field = |name| entry.member(name).and_then(|node| node.value.written());
+        let field = |name| entry.member(name).and_then(|node| node.value.scalar_text());
         let (path, value) = field("key").zip(field("value")).ok_or_else(|| malformed(entry.line))?;
-        let about = |message: Message| message.at(entry.line).of(path);
+        let locate = |message: Message| message.at_line(entry.line).for_key(path);
         let bytes = STANDARD.decode(value);
-        let bytes = bytes.map_err(|_| about(Message::error("the value is not base64")))?;
+        let bytes = bytes.map_err(|_| locate(Message::error("the value is not base64")))?;
         if field("flags").is_some_and(|flags| flags != "0") {
-            report.add(about(Message::warning("Consul's flags are not kept")));
+            report.add(locate(Message::warning("Consul's flags are not kept")));
         }
         if !path.ends_with('/') {
-            keys.push((path, Node::new(entry.line, Value::of_bytes(bytes))));
+            keys.push((path, Node::new(entry.line, Value::from_bytes(bytes))));
         } else if !bytes.is_empty() {
-            report.add(about(Message::warning("the value of a folder is left out")));
+            report.add(locate(Message::warning("the value of a folder is left out")));
         }
     }
-    let folder = folder(&keys, options, report);
+    let folder = base_folder(&keys, options, report);
     let (count, mut members) = (keys.len(), Members::new());
     for (path, node) in keys {
         let Some(name) = path.strip_prefix(&folder) else {
@@ -48,10 +48,10 @@ pub(crate) fn members(document: &Node, options: &Options, report: &mut Report) -
         if name.contains('/') && options.flatten.is_none() {
             return Err(
                 Message::error("the key is in a subfolder, and a key name cannot contain /")
-                    .at(node.line)
-                    .of(path)
-                    .fix("flatten", ".", "joins folders with a dot")
-                    .ask("prefix", "imports one folder"),
+                    .at_line(node.line)
+                    .for_key(path)
+                    .suggest("flatten", ".", "joins folders with a dot")
+                    .suggest_option("prefix", "imports one folder"),
             );
         }
         members.push((name.replace('/', options.flatten.as_deref().unwrap_or_default()), node));
@@ -67,9 +67,9 @@ pub(crate) fn members(document: &Node, options: &Options, report: &mut Report) -
 }
 
 /// The folder that key names are relative to: empty, or with a `/` at its end.
-fn folder(keys: &[(&str, Node)], options: &Options, report: &mut Report) -> String {
+fn base_folder(keys: &[(&str, Node)], options: &Options, report: &mut Report) -> String {
     if let Some(prefix) = &options.prefix {
-        return folder_of(prefix);
+        return normalize_folder(prefix);
     }
     let mut paths = keys.iter().map(|(path, _)| *path);
     let first = paths.next().unwrap_or_default();
@@ -78,13 +78,13 @@ fn folder(keys: &[(&str, Node)], options: &Options, report: &mut Report) -> Stri
     let common = &first[..shared.iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1)];
     if !common.is_empty() {
         let text = format!("key names are relative to the folder {}", excerpt(common));
-        report.add(Message::note(text).ask("prefix", "chooses another folder, / for the root"));
+        report.add(Message::note(text).suggest_option("prefix", "chooses another folder, / for the root"));
     }
     common.to_owned()
 }
 
 /// A prefix as the start of Consul keys.
-pub(crate) fn folder_of(prefix: &str) -> String {
+pub(crate) fn normalize_folder(prefix: &str) -> String {
     match prefix.trim_matches('/') {
         "" => String::new(),
         folder => format!("{folder}/"),

@@ -2,38 +2,43 @@
 //!
 //! The `dotenvy` crate always expands `$NAME`, also from the environment of the process, and reports no line numbers.
 
-use crate::lines::Lines;
+use crate::lines::LineIndex;
 use crate::message::{Message, Report};
 use crate::options::Quotes;
 use crate::tree::{Budget, Members, Node, Value};
 
 const BLANK: [char; 3] = [' ', '\t', '\r'];
-const KEEPS: &str = "takes everything after = as it is, as Docker does";
+const KEEP_QUOTES_EFFECT: &str = "takes everything after = as it is, as Docker does";
 
 pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> Result<Node, Message> {
-    let (lines, mut budget, mut members) = (Lines::of(text), Budget::default(), Members::new());
+    let (lines, mut budget, mut members) = (LineIndex::new(text), Budget::default(), Members::new());
     let mut rest = text.trim_start();
     while !rest.is_empty() {
         if rest.starts_with('#') {
             rest = split_line(rest).1.trim_start();
             continue;
         }
-        let line = lines.at(text.len() - rest.len());
-        budget.take(line, 1)?;
-        let (name, after) = name(rest).ok_or_else(|| Message::error("expected NAME=value or a # comment").at(line))?;
+        let line = lines.line_at(text.len() - rest.len());
+        budget.count_value(line, 1)?;
+        let (name, after) =
+            split_name(rest).ok_or_else(|| Message::error("expected NAME=value or a # comment").at_line(line))?;
         let mut reader = ValueReader {
             rest: after,
             value: String::new(),
             warnings: Vec::new(),
         };
         if quotes == Some(Quotes::Keep) {
-            reader.verbatim();
+            reader.read_verbatim();
         } else {
-            let unquoted = |text: &str| Message::error(text).at(line).fix("quotes", "keep", KEEPS);
-            reader.read().map_err(unquoted)?;
+            let quoting_error = |text: &str| {
+                Message::error(text)
+                    .at_line(line)
+                    .suggest("quotes", "keep", KEEP_QUOTES_EFFECT)
+            };
+            reader.read().map_err(quoting_error)?;
         }
         for warning in reader.warnings {
-            report.add(Message::warning(warning).at(line).of(name));
+            report.add(Message::warning(warning).at_line(line).for_key(name));
         }
         members.push((name.to_owned(), Node::new(line, Value::Text(reader.value))));
         rest = reader.rest.trim_start();
@@ -46,14 +51,14 @@ fn split_line(text: &str) -> (&str, &str) {
 }
 
 /// The name at the start of `text`, and what follows its `=`.
-fn name(text: &str) -> Option<(&str, &str)> {
+fn split_name(text: &str) -> Option<(&str, &str)> {
     let (name, _) = split_line(text).0.split_once('=')?;
     let after = &text[name.len() + 1..];
     let name = name.trim_end();
     let exported = name.strip_prefix("export").filter(|name| name.starts_with(BLANK));
     let name = exported.map_or(name, str::trim_start);
-    let is_odd = |character: char| character.is_whitespace() || "\"'`#;".contains(character);
-    (!name.is_empty() && !name.contains(is_odd)).then_some((name, after))
+    let is_invalid = |character: char| character.is_whitespace() || "\"'`#;".contains(character);
+    (!name.is_empty() && !name.contains(is_invalid)).then_some((name, after))
 }
 
 struct ValueReader<'t> {
@@ -72,7 +77,7 @@ impl ValueReader<'_> {
     fn read(&mut self) -> Result<(), &'static str> {
         let trimmed = self.rest.trim_start_matches(BLANK);
         if !trimmed.starts_with(['\'', '"', '`']) {
-            self.bare();
+            self.read_unquoted();
             return Ok(());
         }
         self.rest = trimmed;
@@ -83,7 +88,7 @@ impl ValueReader<'_> {
                 self.value.push_str(escaped);
                 self.rest = rest;
             } else if let Some(rest) = self.rest.strip_prefix('"') {
-                self.double_quoted(rest)?;
+                self.read_double_quoted(rest)?;
             } else if self.rest.starts_with(['\'', '`']) {
                 let (quote, rest) = self.rest.split_at(1);
                 let (part, rest) = rest.split_once(quote).ok_or("the quote is never closed")?;
@@ -105,13 +110,13 @@ impl ValueReader<'_> {
         Err("text follows the closing quote; close the quote on this line, or use the other kind of quotes")
     }
 
-    fn verbatim(&mut self) {
+    fn read_verbatim(&mut self) {
         let (line, rest) = split_line(self.rest);
         line.trim_end_matches('\r').clone_into(&mut self.value);
         self.rest = rest;
     }
 
-    fn bare(&mut self) {
+    fn read_unquoted(&mut self) {
         let (line, rest) = split_line(self.rest);
         let mut hashes = line.match_indices('#').map(|(at, _)| at);
         let comment = hashes.find(|at| line[..*at].ends_with(BLANK));
@@ -151,7 +156,7 @@ impl ValueReader<'_> {
 
 impl<'t> ValueReader<'t> {
     /// Reads up to the closing quote; `text` follows the opening one.
-    fn double_quoted(&mut self, text: &'t str) -> Result<(), &'static str> {
+    fn read_double_quoted(&mut self, text: &'t str) -> Result<(), &'static str> {
         let mut characters = text.chars();
         while let Some(character) = characters.next() {
             match character {
@@ -159,7 +164,7 @@ impl<'t> ValueReader<'t> {
                     self.rest = characters.as_str();
                     return Ok(());
                 }
-                '\\' => self.escape(characters.next().unwrap_or('\\')),
+                '\\' => self.push_escaped(characters.next().unwrap_or('\\')),
                 '$' => {
                     self.check_reference(characters.as_str());
                     self.value.push('$');
@@ -170,7 +175,7 @@ impl<'t> ValueReader<'t> {
         Err("the quote is never closed")
     }
 
-    fn escape(&mut self, escaped: char) {
+    fn push_escaped(&mut self, escaped: char) {
         let control = match escaped {
             '\\' | '"' | '$' | '`' => return self.value.push(escaped),
             'n' => '\n',

@@ -23,7 +23,7 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
             blanks += usize::from(content.is_empty());
             continue;
         }
-        budget.take(line, 2)?;
+        budget.count_value(line, 2)?;
         let indent = whole.len() - whole.trim_start().len();
         let breaks = std::mem::take(&mut blanks) + 1;
         if open.is_some_and(|open| indent > open)
@@ -33,16 +33,16 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
             if content.contains('=') || content.starts_with('[') {
                 let text =
                     "this indented line continues the value above; remove the indentation if it is a key or a section";
-                report.add(Message::warning(text).at(line).of(name));
+                report.add(Message::warning(text).at_line(line).for_key(name));
             }
             value.extend(std::iter::repeat_n('\n', breaks));
             value.push_str(content);
         } else if let Some(header) = content.strip_prefix('[') {
-            let name = section(header).ok_or_else(|| SyntaxError::new(line, "expected [section]"))?;
+            let name = parse_section_name(header).ok_or_else(|| SyntaxError::new(line, "expected [section]"))?;
             members = &mut sections.entry(name).or_insert_with(|| (line, Members::new())).1;
             open = None;
         } else {
-            let (name, value) = member(content, line, quotes, report)?;
+            let (name, value) = parse_member(content, line, quotes, report)?;
             open = Some(indent);
             members.push((name.to_owned(), Node::new(line, value)));
         }
@@ -53,7 +53,7 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
     Ok(Node::new(1, Value::Map(top)))
 }
 
-fn section(header: &str) -> Option<&str> {
+fn parse_section_name(header: &str) -> Option<&str> {
     let mut ends = header.match_indices(']').map(|(at, _)| at);
     let end = ends.find(|at| is_only_comment(&header[at + 1..]))?;
     Some(header[..end].trim()).filter(|name| !name.is_empty())
@@ -64,7 +64,7 @@ fn is_only_comment(text: &str) -> bool {
     text.is_empty() || text.starts_with([';', '#'])
 }
 
-fn member<'t>(
+fn parse_member<'t>(
     content: &'t str,
     line: usize,
     quotes: Option<Quotes>,
@@ -79,18 +79,18 @@ fn member<'t>(
         }
         report.add(
             Message::warning("there is no = so the value is null")
-                .at(line)
-                .of(content),
+                .at_line(line)
+                .for_key(content),
         );
         return Ok((content, Value::Null));
     };
     let (name, written) = (content[..separator].trim_end(), content[separator + 1..].trim_start());
-    let stripped = strip(written);
+    let stripped = strip_quotes_and_comment(written);
     if quotes.is_none() && stripped != written {
         let message = Message::warning("quotes and trailing comments are kept in the value")
-            .fix("quotes", "keep", "keeps them, as Python does")
-            .fix("quotes", "strip", "removes them, as PHP does");
-        report.add(message.at(line).of(name));
+            .suggest("quotes", "keep", "keeps them, as Python does")
+            .suggest("quotes", "strip", "removes them, as PHP does");
+        report.add(message.at_line(line).for_key(name));
     }
     let value = if quotes == Some(Quotes::Strip) {
         stripped
@@ -101,7 +101,7 @@ fn member<'t>(
 }
 
 /// A value without its quotes and its trailing comment.
-fn strip(written: &str) -> &str {
+fn strip_quotes_and_comment(written: &str) -> &str {
     for quote in ['"', '\''] {
         let quoted = written.strip_prefix(quote).and_then(|rest| rest.split_once(quote));
         if let Some((inside, _)) = quoted.filter(|(_, after)| is_only_comment(after)) {

@@ -3,19 +3,19 @@
 use jsonc_parser::ast;
 use jsonc_parser::common::Ranged as _;
 
-use crate::lines::Lines;
+use crate::lines::LineIndex;
 use crate::syntax::{self, SyntaxError};
 use crate::tree::{Budget, Node, Spelling, Value};
 
 /// The value; none if there are only comments.
 pub(crate) fn read(text: &str) -> Result<Option<Node>, SyntaxError> {
-    let convert = |value| convert(value, 0, &Lines::of(text), &mut Budget::default());
-    syntax::json(text)?.map(convert).transpose()
+    let convert = |value| convert(value, 0, &LineIndex::new(text), &mut Budget::default());
+    syntax::parse_json(text)?.map(convert).transpose()
 }
 
-fn convert(value: ast::Value<'_>, depth: usize, lines: &Lines, budget: &mut Budget) -> Result<Node, SyntaxError> {
-    let line = lines.at(value.start());
-    budget.take(line, depth)?;
+fn convert(value: ast::Value<'_>, depth: usize, lines: &LineIndex, budget: &mut Budget) -> Result<Node, SyntaxError> {
+    let line = lines.line_at(value.start());
+    budget.count_value(line, depth)?;
     let value = match value {
         ast::Value::NullKeyword(_) => Value::Null,
         ast::Value::BooleanLit(boolean) => Value::Bool(boolean.value),
@@ -34,7 +34,7 @@ fn convert(value: ast::Value<'_>, depth: usize, lines: &Lines, budget: &mut Budg
         }
         ast::Value::Object(object) => {
             let members = object.properties.into_iter().map(|member| {
-                let line = lines.at(member.range.start);
+                let line = lines.line_at(member.range.start);
                 let node = convert(member.value, depth + 1, lines, budget)?;
                 Ok((member.name.into_string(), Node::new(line, node.value)))
             });

@@ -29,8 +29,8 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
         }
         logical.push_str(part);
         if !logical.is_empty() {
-            budget.take(line, 1)?;
-            members.push(member(&logical, line, quotes, report)?);
+            budget.count_value(line, 1)?;
+            members.push(parse_member(&logical, line, quotes, report)?);
         }
     }
     documents.push(members);
@@ -41,7 +41,7 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
     Ok(documents.collect())
 }
 
-fn member(
+fn parse_member(
     logical: &str,
     line: usize,
     quotes: Option<Quotes>,
@@ -80,15 +80,15 @@ fn member(
         ),
     ];
     for (_, warning) in warnings.into_iter().filter(|(applies, _)| *applies) {
-        report.add(Message::warning(warning).at(line).of(&name));
+        report.add(Message::warning(warning).at_line(line).for_key(&name));
     }
     let inside = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
     let inside = ['"', '\''].into_iter().find_map(inside);
     if inside.is_some() && quotes.is_none() {
         let message = Message::warning("the quotes are kept in the value")
-            .fix("quotes", "keep", "keeps them, as Java does")
-            .fix("quotes", "strip", "removes them");
-        report.add(message.at(line).of(&name));
+            .suggest("quotes", "keep", "keeps them, as Java does")
+            .suggest("quotes", "strip", "removes them");
+        report.add(message.at_line(line).for_key(&name));
     }
     let value = inside.filter(|_| quotes == Some(Quotes::Strip)).unwrap_or(&value);
     Ok((name, Node::new(line, Value::Text(value.to_owned()))))

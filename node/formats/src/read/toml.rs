@@ -3,38 +3,38 @@
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::lines::Lines;
+use crate::lines::LineIndex;
 use crate::syntax::{self, SyntaxError};
 use crate::tree::{Budget, Node, Spelling, Value};
 
 pub(crate) fn read(text: &str) -> Result<Node, SyntaxError> {
     let mut reader = Reader {
         text,
-        lines: Lines::of(text),
+        lines: LineIndex::new(text),
         budget: Budget::default(),
     };
-    Ok(Node::new(1, reader.table(&syntax::toml(text)?, 1)?))
+    Ok(Node::new(1, reader.read_table(&syntax::parse_toml(text)?, 1)?))
 }
 
 struct Reader<'t> {
     text: &'t str,
-    lines: Lines,
+    lines: LineIndex,
     budget: Budget,
 }
 
 impl Reader<'_> {
-    fn table(&mut self, table: &DeTable<'_>, depth: usize) -> Result<Value, SyntaxError> {
+    fn read_table(&mut self, table: &DeTable<'_>, depth: usize) -> Result<Value, SyntaxError> {
         let mut members: Vec<_> = table.iter().collect();
         members.sort_by_key(|(name, _)| name.span().start);
         let members = members.into_iter().map(|(name, value)| {
-            let node = self.node(self.lines.at(name.span().start), value, depth)?;
+            let node = self.read_node(self.lines.line_at(name.span().start), value, depth)?;
             Ok((name.get_ref().to_string(), node))
         });
         members.collect::<Result<_, _>>().map(Value::Map)
     }
 
-    fn node(&mut self, line: usize, value: &Spanned<DeValue<'_>>, depth: usize) -> Result<Node, SyntaxError> {
-        self.budget.take(line, depth)?;
+    fn read_node(&mut self, line: usize, value: &Spanned<DeValue<'_>>, depth: usize) -> Result<Node, SyntaxError> {
+        self.budget.count_value(line, depth)?;
         let written = self.text.get(value.span()).unwrap_or_default();
         let value = match value.get_ref() {
             DeValue::String(text) => Value::Text(text.to_string()),
@@ -51,10 +51,10 @@ impl Reader<'_> {
             }
             DeValue::Array(items) => {
                 let items = items.iter();
-                let items = items.map(|item| self.node(self.lines.at(item.span().start), item, depth + 1));
+                let items = items.map(|item| self.read_node(self.lines.line_at(item.span().start), item, depth + 1));
                 Value::List(items.collect::<Result<_, _>>()?)
             }
-            DeValue::Table(table) => self.table(table, depth + 1)?,
+            DeValue::Table(table) => self.read_table(table, depth + 1)?,
         };
         Ok(Node::new(line, value))
     }

@@ -12,16 +12,16 @@ use crate::tree::{Budget, Members, Node, Spelling, Value};
 /// The documents that are not empty.
 pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
     let mut reader = Reader {
-        events: syntax::yaml(text),
+        events: syntax::yaml_events(text),
         anchors: BTreeMap::new(),
         budget: Budget::default(),
-        copied: 0,
+        copied_bytes: 0,
     };
     let mut documents = Vec::new();
     while let Some(event) = reader.events.next() {
         let event = event?;
         if event.0.is_node() {
-            documents.push(reader.node(event, 0)?);
+            documents.push(reader.read_node(event, 0)?);
         }
     }
     documents.retain(|document| document.value != Value::Null);
@@ -34,54 +34,54 @@ struct Reader<E> {
     events: E,
     anchors: BTreeMap<usize, Node>,
     budget: Budget,
-    copied: usize,
+    copied_bytes: usize,
 }
 
 impl<'t, E: Iterator<Item = Result<Spanned<'t>, SyntaxError>>> Reader<E> {
     /// The next event in a collection; none at its end.
-    fn inner(&mut self) -> Result<Option<Spanned<'t>>, SyntaxError> {
+    fn next_in_collection(&mut self) -> Result<Option<Spanned<'t>>, SyntaxError> {
         Ok(self.events.next().transpose()?.filter(|(event, _)| event.is_node()))
     }
 
-    fn node(&mut self, (event, span): Spanned<'t>, depth: usize) -> Result<Node, SyntaxError> {
+    fn read_node(&mut self, (event, span): Spanned<'t>, depth: usize) -> Result<Node, SyntaxError> {
         let line = span.start.line();
-        self.budget.take(line, depth)?;
-        let is_text = event.tag().map_or(Ok(false), |tag| is_text(tag, line))?;
+        self.budget.count_value(line, depth)?;
+        let is_text = event.tag().map_or(Ok(false), |tag| is_string_tag(tag, line))?;
         let value = if let Some((text, style)) = event.scalar() {
             if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
                 Value::Text(text.to_owned())
             } else {
-                plain(text)
+                resolve_plain_scalar(text)
             }
         } else if let Some(anchor) = event.alias_id() {
             let recursive = || SyntaxError::new(line, "an alias is inside its own anchor");
             let node = self.anchors.get(&anchor).ok_or_else(recursive)?;
-            count_copy(node, line, depth, &mut self.copied)?;
+            count_copy(node, line, depth, &mut self.copied_bytes)?;
             node.value.clone()
         } else if matches!(event, Event::SequenceStart(..)) {
             let mut items = Vec::new();
-            while let Some(item) = self.inner()? {
-                items.push(self.node(item, depth + 1)?);
+            while let Some(item) = self.next_in_collection()? {
+                items.push(self.read_node(item, depth + 1)?);
             }
             Value::List(items)
         } else {
-            Value::Map(self.members(depth + 1)?)
+            Value::Map(self.read_members(depth + 1)?)
         };
         let node = Node::new(line, value);
         if let Some(anchor) = event.anchor_id() {
-            count_copy(&node, line, depth, &mut self.copied)?;
+            count_copy(&node, line, depth, &mut self.copied_bytes)?;
             self.anchors.insert(anchor, node.clone());
         }
         Ok(node)
     }
 
-    fn members(&mut self, depth: usize) -> Result<Members, SyntaxError> {
+    fn read_members(&mut self, depth: usize) -> Result<Members, SyntaxError> {
         let (mut members, mut merged) = (Members::new(), Members::new());
-        while let Some(event) = self.inner()? {
+        while let Some(event) = self.next_in_collection()? {
             let is_merge = event.0.scalar() == Some(("<<", ScalarStyle::Plain));
             let written = event.0.scalar().map(|(text, _)| text.to_owned());
-            let Node { line, value: name } = self.node(event, depth)?;
-            let name = written.or_else(|| name.written().map(str::to_owned));
+            let Node { line, value: name } = self.read_node(event, depth)?;
+            let name = written.or_else(|| name.scalar_text().map(str::to_owned));
             let complex = || {
                 SyntaxError::new(
                     line,
@@ -90,9 +90,9 @@ impl<'t, E: Iterator<Item = Result<Spanned<'t>, SyntaxError>>> Reader<E> {
             };
             let name = name.ok_or_else(complex)?;
             let value = self
-                .inner()?
+                .next_in_collection()?
                 .ok_or_else(|| SyntaxError::new(line, "a key has no value"))?;
-            let value = self.node(value, depth)?.value;
+            let value = self.read_node(value, depth)?.value;
             if is_merge {
                 merge(value, line, &mut merged)?;
             } else {
@@ -125,8 +125,8 @@ fn merge(value: Value, line: usize, merged: &mut Members) -> Result<(), SyntaxEr
 
 /// Counts a copy of `node` at `depth` before it is made.
 fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Result<(), SyntaxError> {
-    Budget::default().take(line, depth)?;
-    *copied += 32 + node.value.written().map_or(0, str::len);
+    Budget::default().count_value(line, depth)?;
+    *copied += 32 + node.value.scalar_text().map_or(0, str::len);
     if *copied > limits::ALIAS_BYTES {
         let message = format!("anchors and aliases expand to more than {} bytes", limits::ALIAS_BYTES);
         return Err(SyntaxError::new(line, message));
@@ -145,7 +145,7 @@ fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Res
 }
 
 /// Whether a tag makes its scalar text. One that JSON cannot express is an error.
-fn is_text(tag: &Tag, line: usize) -> Result<bool, SyntaxError> {
+fn is_string_tag(tag: &Tag, line: usize) -> Result<bool, SyntaxError> {
     match (tag.core_suffix(), tag.original().as_str()) {
         (Some("str"), _) | (_, "!" | "!!timestamp") => Ok(true),
         (Some(_), _) => Ok(false),
@@ -157,18 +157,18 @@ fn is_text(tag: &Tag, line: usize) -> Result<bool, SyntaxError> {
 }
 
 /// A scalar without quotes.
-fn plain(text: &str) -> Value {
+fn resolve_plain_scalar(text: &str) -> Value {
     match text {
         "" | "~" | "null" | "Null" | "NULL" => Value::Null,
         "true" | "True" | "TRUE" => Value::Bool(true),
         "false" | "False" | "FALSE" => Value::Bool(false),
-        "yes" | "Yes" | "YES" | "on" | "On" | "ON" => Value::Switch(text.to_owned(), true),
-        "no" | "No" | "NO" | "off" | "Off" | "OFF" => Value::Switch(text.to_owned(), false),
-        _ => number(text).unwrap_or_else(|| Value::Text(text.to_owned())),
+        "yes" | "Yes" | "YES" | "on" | "On" | "ON" => Value::YamlBool(text.to_owned(), true),
+        "no" | "No" | "NO" | "off" | "Off" | "OFF" => Value::YamlBool(text.to_owned(), false),
+        _ => parse_number(text).unwrap_or_else(|| Value::Text(text.to_owned())),
     }
 }
 
-fn number(text: &str) -> Option<Value> {
+fn parse_number(text: &str) -> Option<Value> {
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
     if matches!(unsigned, ".inf" | ".Inf" | ".INF") || matches!(text, ".nan" | ".NaN" | ".NAN") {
         return Some(Value::number(text, None, Spelling::Number));

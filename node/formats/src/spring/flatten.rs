@@ -6,11 +6,11 @@ use confman_core::ids::ConfigKey;
 use confman_core::value::{ConfigValue, ValueType};
 use serde_json::Value as Json;
 
-use super::name::Name;
+use super::name::PropertyName;
 use crate::read;
 use crate::syntax::SyntaxError;
 use crate::tree::{Node, Number, Value};
-use crate::write::flat;
+use crate::write::to_flat_text;
 
 /// The property that ties a document to profiles.
 pub(super) const ON_PROFILE: &str = "spring.config.activate.on-profile";
@@ -19,13 +19,13 @@ pub(super) type Properties = BTreeMap<String, Json>;
 
 /// Why a key has no properties.
 #[derive(Debug)]
-pub(super) enum Unreadable {
+pub(super) enum FlattenError {
     /// An error in this line.
     Line(usize),
     TooLarge,
 }
 
-impl From<SyntaxError> for Unreadable {
+impl From<SyntaxError> for FlattenError {
     fn from(error: SyntaxError) -> Self {
         Self::Line(error.line)
     }
@@ -42,26 +42,26 @@ impl Flattener {
     }
 
     /// The properties of a key.
-    pub(super) fn key(&mut self, key: &ConfigKey, value: &ConfigValue) -> Result<Properties, Unreadable> {
+    pub(super) fn flatten_key(&mut self, key: &ConfigKey, value: &ConfigValue) -> Result<Properties, FlattenError> {
         let tree = match value.value_type() {
-            ValueType::String | ValueType::Binary | ValueType::SecretRef => Value::Text(flat(value)),
+            ValueType::String | ValueType::Binary | ValueType::SecretRef => Value::Text(to_flat_text(value)),
             ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
                 // Stored JSON is valid, so only a limit can refuse it.
-                let node = read::json::read(&flat(value)).map_err(|_| Unreadable::TooLarge)?;
+                let node = read::json::read(&to_flat_text(value)).map_err(|_| FlattenError::TooLarge)?;
                 node.map_or(Value::Null, |node| node.value)
             }
         };
         let mut properties = Properties::new();
         self.add(key.to_string(), tree, &mut properties)?;
         // An imported document keeps this, but its namespace decides now. The client would switch the whole source off.
-        take(&mut properties, ON_PROFILE);
+        take_items(&mut properties, ON_PROFILE);
         Ok(properties)
     }
 
     /// The properties of a document of a file.
-    pub(super) fn document(&mut self, document: Node) -> Result<Properties, Unreadable> {
+    pub(super) fn flatten_document(&mut self, document: Node) -> Result<Properties, FlattenError> {
         let Value::Map(members) = document.value else {
-            return Err(Unreadable::Line(document.line));
+            return Err(FlattenError::Line(document.line));
         };
         let mut properties = Properties::new();
         for (name, member) in members {
@@ -70,9 +70,9 @@ impl Flattener {
         Ok(properties)
     }
 
-    fn add(&mut self, name: String, value: Value, properties: &mut Properties) -> Result<(), Unreadable> {
-        let bytes = name.len() + value.written().map_or(0, str::len);
-        self.bytes_left = self.bytes_left.checked_sub(bytes).ok_or(Unreadable::TooLarge)?;
+    fn add(&mut self, name: String, value: Value, properties: &mut Properties) -> Result<(), FlattenError> {
+        let bytes = name.len() + value.scalar_text().map_or(0, str::len);
+        self.bytes_left = self.bytes_left.checked_sub(bytes).ok_or(FlattenError::TooLarge)?;
         let leaf = match value {
             Value::Map(members) => {
                 return members.into_iter().try_for_each(|(inner, member)| {
@@ -87,8 +87,8 @@ impl Flattener {
             // Spring has no null: a source with one does not override the next.
             Value::Null | Value::List(_) | Value::Bytes(_) => Json::from(""),
             // Spring reads YAML 1.1.
-            Value::Bool(flag) | Value::Switch(_, flag) => flag.into(),
-            Value::Number(number) => typed(*number),
+            Value::Bool(flag) | Value::YamlBool(_, flag) => flag.into(),
+            Value::Number(number) => number_to_json(*number),
             Value::Text(text) | Value::Date(text) => text.into(),
         };
         properties.insert(name, leaf);
@@ -97,7 +97,7 @@ impl Flattener {
 }
 
 /// A JSON number where that is exact, else the text. A leading zero means octal, as in YAML 1.1.
-fn typed(number: Number) -> Json {
+fn number_to_json(number: Number) -> Json {
     let octal = number.written.strip_prefix('0');
     if let Some(Ok(value)) = octal.map(|digits| u64::from_str_radix(digits, 8)) {
         return value.into();
@@ -113,11 +113,11 @@ fn typed(number: Number) -> Json {
 }
 
 /// Removes the property `name`, be it one value or a list, and returns its comma-separated items.
-pub(super) fn take(properties: &mut Properties, name: &str) -> Vec<String> {
-    let wanted = Name::of(name);
+pub(super) fn take_items(properties: &mut Properties, name: &str) -> Vec<String> {
+    let wanted = PropertyName::parse(name);
     let mut items = Vec::new();
     properties.retain(|name, value| {
-        if !name.starts_with("spring.") || Name::of(name).outermost_list() != wanted.as_str() {
+        if !name.starts_with("spring.") || PropertyName::parse(name).outermost_list() != wanted.as_str() {
             return true;
         }
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);

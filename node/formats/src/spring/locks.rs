@@ -5,38 +5,38 @@ use std::collections::BTreeSet;
 use confman_core::ids::ConfigKey;
 use confman_core::value::{ConfigValue, ValueType};
 
-use super::files::parts;
+use super::files::candidate_groups;
 use super::flatten::Properties;
-use super::name::Name;
+use super::name::PropertyName;
 
 /// The Spring properties that final keys take from the namespaces below, under any spelling.
 #[derive(Default, PartialEq, Eq)]
-pub struct Locks {
+pub struct FinalLocks {
     keys: BTreeSet<ConfigKey>,
     properties: BTreeSet<String>,
     /// Objects and lists, which are final with all that is or could be in them.
     trees: BTreeSet<String>,
 }
 
-impl Locks {
+impl FinalLocks {
     /// Adds what a final key locks for any application and profile.
     pub fn add_key(&mut self, key: &ConfigKey, value: &ConfigValue) {
         self.add(key, value, &possible_properties(key, value));
     }
 
     /// True if these lock a property of a descendant's key that `other` does not.
-    pub fn override_more_than(&self, other: &Self, key: &ConfigKey, value: &ConfigValue) -> bool {
+    pub fn locks_more_than(&self, other: &Self, key: &ConfigKey, value: &ConfigValue) -> bool {
         let properties = possible_properties(key, value);
-        let mut names = properties.keys().map(|name| Name::of(name));
+        let mut names = properties.keys().map(|name| PropertyName::parse(name));
         !other.has_key(key) && names.any(|name| self.covers(&name) && !other.covers(&name))
     }
 
     pub(super) fn add(&mut self, key: &ConfigKey, value: &ConfigValue, properties: &Properties) {
         self.keys.insert(key.clone());
         if value.value_type() == ValueType::Json {
-            self.trees.insert(Name::of(key.as_str()).as_str().to_owned());
+            self.trees.insert(PropertyName::parse(key.as_str()).as_str().to_owned());
         }
-        for name in properties.keys().map(|name| Name::of(name)) {
+        for name in properties.keys().map(|name| PropertyName::parse(name)) {
             // Any item in a nearer source would replace the whole list.
             if name.is_in_list() {
                 self.trees.insert(name.outermost_list().to_owned());
@@ -54,12 +54,12 @@ impl Locks {
         self.keys.contains(key)
     }
 
-    pub(super) fn has_property(&self, name: &Name) -> bool {
+    pub(super) fn has_property(&self, name: &PropertyName) -> bool {
         self.properties.contains(name.as_str())
     }
 
     /// Whether `name` in a nearer source would override something final. `a[0]` and `a.0` override `a=x,y`.
-    pub(super) fn covers(&self, name: &Name) -> bool {
+    pub(super) fn covers(&self, name: &PropertyName) -> bool {
         let is_item_of = |list: &str| {
             let next = name.as_str()[list.len()..].lines().next();
             next.is_some_and(|next| next.parse::<usize>().is_ok()) && self.properties.contains(list)
@@ -69,5 +69,8 @@ impl Locks {
 }
 
 fn possible_properties(key: &ConfigKey, value: &ConfigValue) -> Properties {
-    parts(key, value).into_iter().flat_map(|part| part.properties).collect()
+    candidate_groups(key, value)
+        .into_iter()
+        .flat_map(|group| group.properties)
+        .collect()
 }

@@ -2,20 +2,20 @@
 
 /// A name in a form that is equal for all its spellings.
 #[derive(Clone, Debug)]
-pub(super) struct Name {
+pub(super) struct PropertyName {
     /// Each element, followed by a line feed.
     elements: String,
     /// The length of `elements` before the first `[index]`.
-    list: Option<usize>,
+    list_start: Option<usize>,
 }
 
-impl Name {
-    pub(super) fn of(text: &str) -> Self {
-        let (mut elements, mut list, mut rest) = (String::new(), None, text);
+impl PropertyName {
+    pub(super) fn parse(text: &str) -> Self {
+        let (mut elements, mut list_start, mut rest) = (String::new(), None, text);
         while !rest.is_empty() {
             if let Some((inner, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
                 if !inner.is_empty() && inner.bytes().all(|byte| byte.is_ascii_digit()) {
-                    list.get_or_insert(elements.len());
+                    list_start.get_or_insert(elements.len());
                 }
                 elements.extend([inner, "\n"]);
                 rest = after;
@@ -34,7 +34,7 @@ impl Name {
             }
             rest = after.strip_prefix('.').unwrap_or(after);
         }
-        Self { elements, list }
+        Self { elements, list_start }
     }
 
     pub(super) fn as_str(&self) -> &str {
@@ -43,12 +43,12 @@ impl Name {
 
     /// Whether it is, or is inside, an item of a list.
     pub(super) fn is_in_list(&self) -> bool {
-        self.list.is_some()
+        self.list_start.is_some()
     }
 
     /// `a` for `a[0].b`; the whole name if it is in no list.
     pub(super) fn outermost_list(&self) -> &str {
-        &self.elements[..self.list.unwrap_or(self.elements.len())]
+        &self.elements[..self.list_start.unwrap_or(self.elements.len())]
     }
 
     /// `a`, `a.b` and `a.b.c` for `a.b.c`.

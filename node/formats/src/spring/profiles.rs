@@ -13,27 +13,39 @@ pub(super) fn matches(expression: &str, active: &[String]) -> Option<bool> {
         [name.trim(), &piece[name.len()..]]
     });
     let mut tokens = tokens.filter(|token| !token.is_empty()).peekable();
-    let holds = chain(&mut tokens, active, 0)?;
-    tokens.next().is_none().then_some(holds)
+    let result = eval_expression(&mut tokens, active, 0)?;
+    tokens.next().is_none().then_some(result)
 }
 
 /// Operands joined by one operator: Spring does not mix `&` and `|` without parentheses.
-fn chain<'t>(tokens: &mut Peekable<impl Iterator<Item = &'t str>>, active: &[String], depth: usize) -> Option<bool> {
-    let (mut holds, mut first) = (operand(tokens, active, depth)?, None);
+fn eval_expression<'t>(
+    tokens: &mut Peekable<impl Iterator<Item = &'t str>>,
+    active: &[String],
+    depth: usize,
+) -> Option<bool> {
+    let (mut result, mut first) = (eval_operand(tokens, active, depth)?, None);
     while let Some(operator) = tokens.next_if(|token| matches!(*token, "&" | "|")) {
         if *first.get_or_insert(operator) != operator {
             return None;
         }
-        let next = operand(tokens, active, depth)?;
-        holds = if operator == "&" { holds && next } else { holds || next };
+        let next = eval_operand(tokens, active, depth)?;
+        result = if operator == "&" {
+            result && next
+        } else {
+            result || next
+        };
     }
-    Some(holds)
+    Some(result)
 }
 
-fn operand<'t>(tokens: &mut Peekable<impl Iterator<Item = &'t str>>, active: &[String], depth: usize) -> Option<bool> {
+fn eval_operand<'t>(
+    tokens: &mut Peekable<impl Iterator<Item = &'t str>>,
+    active: &[String],
+    depth: usize,
+) -> Option<bool> {
     match tokens.next().filter(|_| depth < limits::DEPTH)? {
-        "!" => operand(tokens, active, depth + 1).map(|holds| !holds),
-        "(" => chain(tokens, active, depth + 1).filter(|_| tokens.next() == Some(")")),
+        "!" => eval_operand(tokens, active, depth + 1).map(|result| !result),
+        "(" => eval_expression(tokens, active, depth + 1).filter(|_| tokens.next() == Some(")")),
         ")" | "&" | "|" => None,
         name => Some(active.iter().any(|profile| profile == name)),
     }

@@ -27,7 +27,7 @@ fn sources(own: &Value, inherited: &Value) -> Result<Value, SpringError> {
 }
 
 #[test]
-fn values_are_flattened_as_spring_does() {
+fn values_are_flattened_as_in_spring() {
     let own = json!({
         "server": {"port": 1, "ssl": {}, "hosts": [], "name": null},
         "server.port": 2,
@@ -43,7 +43,7 @@ fn values_are_flattened_as_spring_does() {
 }
 
 #[test]
-fn a_final_key_wins_however_a_descendant_spells_it() {
+fn final_key_wins_over_any_descendant_spelling() {
     let inherited = json!({
         "!pool.max-size": 1, "pool": {"maxSize": 9}, "!tls": {"on": true}, "!hosts[0]": "a", "hosts[1]": "b", "!zones": "a,b",
     });
@@ -59,7 +59,7 @@ fn a_final_key_wins_however_a_descendant_spells_it() {
 }
 
 #[test]
-fn a_hidden_value_is_neither_shown_nor_silently_missing() {
+fn hidden_value_is_neither_shown_nor_silently_dropped() {
     let own = json!({"db": {"password": "dev"}, "hosts": ["x"]});
     let replaced = json!({"?db": {"password": "prod"}, "?hosts": ["a", "b"]});
     let expected = json!([["/shop/orders", {"db.password": "dev", "hosts[0]": "x"}]]);
@@ -70,7 +70,7 @@ fn a_hidden_value_is_neither_shown_nor_silently_missing() {
 }
 
 #[test]
-fn files_are_read_in_springs_order() {
+fn files_follow_spring_precedence_order() {
     let yaml = "\u{feff}a: on\r\nb: 010\nc: 08\n---\nspring.config.activate.on-profile: [dev, 'prod & !us']\na: 2\n---\n\
                 spring.profiles: dev\na: 3\n---\nspring.config.activate.on-cloud-platform: heroku\na: 4";
     let own = json!({"a": 0, "application.yml": yaml, "orders.properties": "a='5'", "orders-dev.yml": "a: 8"});
@@ -87,7 +87,7 @@ fn files_are_read_in_springs_order() {
 }
 
 #[test]
-fn a_broken_file_and_a_value_that_flattens_too_large_are_refused() {
+fn malformed_file_and_oversized_value_are_rejected() {
     let (path, line) = ("/shop/application.yml".to_owned(), 2);
     let broken = json!({"application.yml": "a: 1\nb: c: secret"});
     assert_eq!(sources(&json!({}), &broken), Err(SpringError::Malformed { path, line }));
@@ -98,11 +98,11 @@ fn a_broken_file_and_a_value_that_flattens_too_large_are_refused() {
 #[test]
 fn profile_expressions_are_evaluated() {
     let matches = |expression: &str| profiles::matches(expression, &["a".to_owned(), "é".to_owned()]);
-    for holds in ["a", "!b", "a & é", "b|c|é", "a & !(b | c)"] {
-        assert_eq!(matches(holds), Some(true), "{holds}");
+    for matching in ["a", "!b", "a & é", "b|c|é", "a & !(b | c)"] {
+        assert_eq!(matches(matching), Some(true), "{matching}");
     }
-    for fails in ["A", "!a", "a & b", "!(a | b)"] {
-        assert_eq!(matches(fails), Some(false), "{fails}");
+    for failing in ["A", "!a", "a & b", "!(a | b)"] {
+        assert_eq!(matches(failing), Some(false), "{failing}");
     }
     for malformed in ["", "a &", "a & b | c", "(a", "a)", &"(".repeat(100_000)] {
         assert_eq!(matches(malformed), None);

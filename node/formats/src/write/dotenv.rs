@@ -4,7 +4,7 @@
 
 use confman_core::ids::ConfigKey;
 
-use super::{Entry, Layout, RenderError, Rendered, flat, without_sections};
+use super::{Entry, Layout, RenderError, RenderOutput, normalize_separators, to_flat_text};
 
 /// Variables that bash does not let a file set, or that mean something else afterwards.
 const RESERVED: [&str; 23] = [
@@ -55,10 +55,10 @@ pub enum Dialect {
 }
 
 /// The file with one variable per entry, in the order given.
-pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect) -> Rendered<String> {
+pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect) -> RenderOutput<String> {
     let (mut output, mut omitted) = (String::new(), Vec::new());
-    for named in Layout::Dotenv(dialect).named(entries) {
-        match named.and_then(|(name, entry)| dialect.line(&name, entry)) {
+    for named in Layout::Dotenv(dialect).assign_names(entries) {
+        match named.and_then(|(name, entry)| dialect.render_line(&name, entry)) {
             Ok(line) => output.push_str(&line),
             Err(error) => omitted.push(error),
         }
@@ -69,12 +69,12 @@ pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect
             .iter()
             .map(|error| format!("# left out {}: {error}\n", error.key())),
     );
-    Rendered { output, omitted }
+    RenderOutput { output, omitted }
 }
 
 /// The variable of a key: `Logging:LogLevel` is `Logging__LogLevel`, `routes[0].id` is `routes_0_id`, `2fa` is `_2fa`.
 pub fn name_of(key: &str) -> String {
-    let name = without_sections(key, '_').replace(|it: char| !it.is_ascii_alphanumeric(), "_");
+    let name = normalize_separators(key, '_').replace(|it: char| !it.is_ascii_alphanumeric(), "_");
     if name.starts_with(|first: char| first.is_ascii_digit()) {
         format!("_{name}")
     } else {
@@ -96,8 +96,8 @@ impl Dialect {
         Ok(name)
     }
 
-    pub(super) fn line(self, name: &str, (key, value): Entry<'_>) -> Result<String, RenderError> {
-        let text = flat(value);
+    pub(super) fn render_line(self, name: &str, (key, value): Entry<'_>) -> Result<String, RenderError> {
+        let text = to_flat_text(value);
         if text.contains('\0') {
             return Err(RenderError::ZeroByte { key: key.clone() });
         }
@@ -105,9 +105,9 @@ impl Dialect {
             Self::Sh if ARITHMETIC.contains(&name) && text.parse::<u32>().is_err() => {
                 Err("is not a whole number, and a shell would evaluate it under this name")
             }
-            Self::Sh => Ok(for_sh(&text)),
-            Self::Docker => for_docker(name, text),
-            Self::Node => for_node(text),
+            Self::Sh => Ok(quote_for_sh(&text)),
+            Self::Docker => check_for_docker(name, text),
+            Self::Node => quote_for_node(text),
         };
         let invalid = |reason| {
             let key = key.clone();
@@ -118,7 +118,7 @@ impl Dialect {
 }
 
 /// True if every reader takes `text` as it is without quotes.
-fn is_bare(text: &str) -> bool {
+fn is_safe_unquoted(text: &str) -> bool {
     text.chars().all(|it| {
         if it.is_ascii() {
             it.is_ascii_alphanumeric() || "_./:@%+,-=?*^[]".contains(it)
@@ -133,11 +133,11 @@ fn is_trimmed(it: char) -> bool {
     it.is_whitespace() || it.is_control() || it == '\u{feff}'
 }
 
-fn for_sh(text: &str) -> String {
+fn quote_for_sh(text: &str) -> String {
     // python-dotenv takes a backslash before the closing quote for an escape, and loses the variables that follow.
     let stem = text.trim_end_matches('\\');
     let backslashes = r"\\".repeat(text.len() - stem.len());
-    if is_bare(stem) {
+    if is_safe_unquoted(stem) {
         return format!("{stem}{backslashes}");
     }
     // python-dotenv halves `\\` in single quotes too. In double quotes it keeps the backslash before `$` and `` ` ``.
@@ -155,7 +155,7 @@ fn for_sh(text: &str) -> String {
     format!("\"{escaped}\"{backslashes}")
 }
 
-fn for_docker(name: &str, text: String) -> Result<String, &'static str> {
+fn check_for_docker(name: &str, text: String) -> Result<String, &'static str> {
     if text.contains(['\n', '\r']) {
         return Err("has a line break, which Docker and kustomize cannot read");
     }
@@ -168,11 +168,11 @@ fn for_docker(name: &str, text: String) -> Result<String, &'static str> {
     Ok(text)
 }
 
-fn for_node(text: String) -> Result<String, &'static str> {
+fn quote_for_node(text: String) -> Result<String, &'static str> {
     if text.contains('\r') {
         return Err("has a carriage return, which Node cannot read");
     }
-    if is_bare(&text) {
+    if is_safe_unquoted(&text) {
         return Ok(text);
     }
     // Within double quotes `\n` and `\r` are line breaks, and the dotenv package may read past a quote after a backslash.
@@ -199,14 +199,14 @@ mod tests {
         ConfigValue::from_text(text).expect("small")
     }
 
-    fn rendered(dialect: Dialect, entries: &[(&str, ConfigValue)]) -> Rendered<String> {
+    fn rendered(dialect: Dialect, entries: &[(&str, ConfigValue)]) -> RenderOutput<String> {
         let key = |name| ConfigKey::parse(name).expect("a key");
         let entries: Vec<_> = entries.iter().map(|(name, value)| (key(name), value)).collect();
         render(entries.iter().map(|(key, value)| (key, *value)), dialect)
     }
 
     #[test]
-    fn each_kind_of_value_has_its_line() {
+    fn every_value_type_renders_expected_line() {
         let json = |text| ConfigValue::from_json_text(text).expect("JSON");
         let entries = [
             ("rate-limit", json("1000")),
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn each_dialect_has_its_quotes() {
+    fn each_dialect_quotes_values_correctly() {
         for (dialect, value, expected) in [
             (Dialect::Sh, "", ""),
             (Dialect::Sh, "Zürich", "Zürich"),
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn sh_leaves_out_values_that_bash_would_execute() {
+    fn sh_omits_values_that_bash_would_execute() {
         for key in ["OPTIND", "HISTCMD", "SRANDOM", "SECONDS", "MAILCHECK", "PS4"] {
             let file = rendered(Dialect::Sh, &[(key, text("a[$(id)]"))]);
             assert!(file.omitted.len() == 1 && !file.output.contains("$(id)"), "{file:?}");
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_cannot_be_rendered_is_named_and_the_others_stay() {
+    fn unrenderable_key_is_reported_and_others_kept() {
         let keys = ["UID", "a-b", "a.b", "c_d", "c-d", "Größe"];
         let mut entries = keys.map(|key| (key, text(key))).to_vec();
         entries.push(("zero", text("a\0b")));

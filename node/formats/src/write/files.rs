@@ -6,25 +6,25 @@
 use confman_core::ids::ConfigKey;
 use confman_core::value::ConfigValue;
 
-use super::{Entry, Layout, RenderError, Rendered, without_sections};
+use super::{Entry, Layout, RenderError, RenderOutput, normalize_separators};
 
 /// Longest key of a `ConfigMap`.
 const MAX_NAME_BYTES: usize = 253;
 
 /// The name and value of each file, in the order given.
-pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> Rendered<Vec<(String, &'e ConfigValue)>> {
+pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> RenderOutput<Vec<(String, &'e ConfigValue)>> {
     let (mut output, mut omitted) = (Vec::new(), Vec::new());
-    for named in Layout::Files.named(entries) {
+    for named in Layout::Files.assign_names(entries) {
         match named {
             Ok((name, (_, value))) => output.push((name, value)),
             Err(error) => omitted.push(error),
         }
     }
-    Rendered { output, omitted }
+    RenderOutput { output, omitted }
 }
 
 pub(super) fn name(key: &ConfigKey) -> Result<String, RenderError> {
-    let name = without_sections(key.as_str(), '.');
+    let name = normalize_separators(key.as_str(), '.');
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
     let reason = if !name.bytes().all(is_allowed) {
         "has a character other than A-Z, a-z, 0-9, -, _ and ., which a ConfigMap key cannot have"
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_follow_spring_and_dotnet_and_fit_a_config_map() {
+    fn names_follow_spring_dotnet_and_config_map_rules() {
         let too_long = "a:".repeat(100);
         for (key, expected) in [
             ("app.yaml", Some("app.yaml")),

@@ -4,7 +4,7 @@
 
 use std::fmt::Write as _;
 
-use super::{Entry, flat};
+use super::{Entry, to_flat_text};
 
 /// The file with one line an entry, in the order given.
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> String {
@@ -12,15 +12,15 @@ pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> String {
     for (key, value) in entries {
         escape(key.as_str(), true, &mut out);
         out.push('=');
-        escape(&flat(value), false, &mut out);
+        escape(&to_flat_text(value), false, &mut out);
         out.push('\n');
     }
     out
 }
 
 fn escape(text: &str, is_key: bool, out: &mut String) {
-    for (position, letter) in text.chars().enumerate() {
-        match letter {
+    for (position, character) in text.chars().enumerate() {
+        match character {
             '\\' => out.push_str("\\\\"),
             '\n' => out.push_str("\\n"),
             '\r' => out.push_str("\\r"),
@@ -29,8 +29,8 @@ fn escape(text: &str, is_key: bool, out: &mut String) {
             // White space before a value is skipped by readers, and white space in a key ends it.
             ' ' if is_key || position == 0 => out.push_str("\\ "),
             // Needed in a key only; `Properties.store` does it in values too, and some readers look for comments anywhere.
-            '=' | ':' | '#' | '!' => out.extend(['\\', letter]),
-            ' '..='~' => out.push(letter),
+            '=' | ':' | '#' | '!' => out.extend(['\\', character]),
+            ' '..='~' => out.push(character),
             other => {
                 for unit in other.encode_utf16(&mut [0; 2]) {
                     // Writing to a string does not fail.
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn each_kind_of_value_has_its_line() {
+    fn every_value_type_renders_expected_line() {
         let text = |text| ConfigValue::from_text(text).expect("small");
         let json = |text| ConfigValue::from_json_text(text).expect("JSON");
         for (value, line) in [

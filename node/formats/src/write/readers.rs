@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use super::dotenv::{self, Dialect};
 use super::properties;
 
-const AWKWARD: [&str; 36] = [
+const TRICKY_VALUES: [&str; 36] = [
     "",
     "plain",
     "Zürich",
@@ -69,29 +69,32 @@ enum Reader {
 }
 
 /// A folder for files and packages, and a server on loopback that stands where the Docker engine and the API server would.
-struct Bench {
-    folder: TempDir,
+struct Harness {
+    dir: TempDir,
     server: SocketAddr,
     bodies: Receiver<Vec<u8>>,
 }
 
-impl Bench {
+impl Harness {
     fn new() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let (server, (sender, bodies)) = (listener.local_addr().expect("an address"), channel());
         std::thread::spawn(move || {
-            let bodies = listener.incoming().flatten().filter_map(|stream| answer(&stream));
+            let bodies = listener
+                .incoming()
+                .flatten()
+                .filter_map(|stream| serve_request(&stream));
             bodies
                 .filter(|body| !body.is_empty())
                 .try_for_each(|body| sender.send(body))
         });
-        let folder = tempfile::tempdir().expect("a folder");
-        Self { folder, server, bodies }
+        let dir = tempfile::tempdir().expect("a folder");
+        Self { dir, server, bodies }
     }
 
     /// What `command` prints; none if it fails.
     fn run(&self, command: &mut Command) -> Option<String> {
-        let output = command.current_dir(&self.folder).output();
+        let output = command.current_dir(&self.dir).output();
         let output = output
             .map_err(|error| format!("{command:?}: {error}"))
             .expect("it is installed");
@@ -100,7 +103,7 @@ impl Bench {
     }
 
     fn write(&self, name: &str, text: &str) {
-        std::fs::write(self.folder.path().join(name), text).expect("the file can be written");
+        std::fs::write(self.dir.path().join(name), text).expect("the file can be written");
     }
 
     /// The variables that `reader` finds in `file` and whose names begin with `V_`; none if it refuses the file.
@@ -123,14 +126,14 @@ impl Bench {
             Reader::NodeEnvFile => {
                 json(Command::new("node").args(["--env-file=config.env", "-p", "JSON.stringify(process.env)"]))?
             }
-            Reader::Docker => self.read_by_docker()?,
-            Reader::Kustomize => self.read_by_kustomize()?,
+            Reader::Docker => self.read_with_docker()?,
+            Reader::Kustomize => self.read_with_kustomize()?,
         };
         variables.retain(|name, _| name.starts_with("V_"));
         Some(variables)
     }
 
-    fn read_by_docker(&self) -> Option<Variables> {
+    fn read_with_docker(&self) -> Option<Variables> {
         let host = format!("tcp://{}", self.server);
         let arguments = [
             "--config",
@@ -147,7 +150,7 @@ impl Bench {
         Some(pairs(request["Env"].as_array()?.iter().filter_map(Value::as_str)))
     }
 
-    fn read_by_kustomize(&self) -> Option<Variables> {
+    fn read_with_kustomize(&self) -> Option<Variables> {
         self.write(
             "kustomization.yaml",
             "configMapGenerator: [{name: env, envs: [config.env]}]",
@@ -169,7 +172,7 @@ impl Bench {
         let strategy = "[^\0]{0,12}|[anr'\"\\\\$`{}()!#~*?;&|<>= \n\r\t\u{a0}\u{2028}-]{0,8}|[a'\"`\\\\# \n]{0,6}";
         let mut runner = TestRunner::deterministic();
         let random = (0..1500).map(|_| strategy.new_tree(&mut runner).expect("a value").current());
-        let values = AWKWARD.map(str::to_owned).into_iter().chain(random);
+        let values = TRICKY_VALUES.map(str::to_owned).into_iter().chain(random);
         let longest = "x".repeat(64 * 1024 - "V_LONG=\n".len());
         let variables = values.enumerate().map(|(index, value)| (format!("V_{index}"), value));
         let long = [("V_LONGER".to_owned(), longest.clone()), ("V_LONG".to_owned(), longest)];
@@ -183,18 +186,18 @@ impl Bench {
     }
 
     /// A cell of the table: how many awkward values `reader` gets right, each in a file with another variable after it.
-    fn measure(&self, reader: Reader, dialect: Dialect) -> usize {
+    fn count_correct(&self, reader: Reader, dialect: Dialect) -> usize {
         let is_right = |value: &&str| {
             let variables = [("V_1", *value), ("V_2", "next")].map(|(name, value)| (name.to_owned(), value.to_owned()));
             let (file, _) = rendered(variables.clone().into(), dialect);
             self.read(reader, &file) == Some(variables.into())
         };
-        AWKWARD.into_iter().filter(is_right).count()
+        TRICKY_VALUES.into_iter().filter(is_right).count()
     }
 }
 
 /// Answers one HTTP request as if a container had been created, and returns its body.
-fn answer(mut stream: &TcpStream) -> Option<Vec<u8>> {
+fn serve_request(mut stream: &TcpStream) -> Option<Vec<u8>> {
     let mut request = BufReader::new(stream);
     let head: Vec<_> = request
         .by_ref()
@@ -207,13 +210,14 @@ fn answer(mut stream: &TcpStream) -> Option<Vec<u8>> {
         .find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok());
     let mut body = vec![0; length.unwrap_or(0)];
     request.read_exact(&mut body).ok()?;
-    let answer = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 10\r\nConnection: close\r\n\r\n";
+    let response =
+        "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 10\r\nConnection: close\r\n\r\n";
     let content = if head.first()?.starts_with("HEAD") {
         ""
     } else {
         r#"{"Id":"1"}"#
     };
-    stream.write_all(format!("{answer}{content}").as_bytes()).ok()?;
+    stream.write_all(format!("{response}{content}").as_bytes()).ok()?;
     Some(body)
 }
 
@@ -243,20 +247,20 @@ fn rendered(mut variables: Variables, dialect: Dialect) -> (String, Variables) {
 
 #[test]
 fn shells_and_node_read_their_dialects_exactly() {
-    let bench = Bench::new();
-    bench.assert_exact(Reader::Shell("sh"), Dialect::Sh);
-    bench.assert_exact(Reader::Shell("bash"), Dialect::Sh);
-    bench.assert_exact(Reader::NodeEnvFile, Dialect::Node);
+    let harness = Harness::new();
+    harness.assert_exact(Reader::Shell("sh"), Dialect::Sh);
+    harness.assert_exact(Reader::Shell("bash"), Dialect::Sh);
+    harness.assert_exact(Reader::NodeEnvFile, Dialect::Node);
 }
 
 #[test]
 #[ignore = "needs npm, pip, dash, docker and kubectl"]
-fn long_the_documented_table_is_what_the_readers_read() {
-    let bench = Bench::new();
+fn long_documented_table_matches_real_parsers() {
+    let harness = Harness::new();
     let npm = ["install", "--prefix", ".", "dotenv@18.0.10"];
-    bench.run(Command::new("npm").args(npm)).expect("npm installs dotenv");
+    harness.run(Command::new("npm").args(npm)).expect("npm installs dotenv");
     let pip = ["-m", "pip", "install", "--target", "python", "python-dotenv==1.2.2"];
-    bench
+    harness
         .run(Command::new("python3").args(pip))
         .expect("pip installs python-dotenv");
     let readers = [
@@ -270,13 +274,13 @@ fn long_the_documented_table_is_what_the_readers_read() {
     ];
     let mut rows = Vec::new();
     for (name, reader, own) in readers {
-        own.inspect(|own| bench.assert_exact(reader, *own));
+        own.inspect(|own| harness.assert_exact(reader, *own));
         let cells = [Dialect::Sh, Dialect::Node, Dialect::Docker].map(|dialect| {
             // A shell would run what the other dialects leave unquoted.
             if matches!(reader, Reader::Shell(_)) && dialect != Dialect::Sh {
                 return "unsafe".to_owned();
             }
-            bench.measure(reader, dialect).to_string()
+            harness.count_correct(reader, dialect).to_string()
         });
         rows.push(format!("| {name} | {} |\n", cells.join(" | ")));
     }
@@ -303,21 +307,23 @@ fn long_java_reads_every_key_and_value_exactly() {
         "$",
         ">",
     ];
-    let values = AWKWARD
+    let values = TRICKY_VALUES
         .iter()
         .enumerate()
         .map(|(index, value)| (format!("v{index}"), (*value).to_owned()));
     let expected: Variables = values.chain(keys.map(|key| (key.to_owned(), key.to_owned()))).collect();
-    let bench = Bench::new();
-    bench.write("config.properties", &properties::render(&entries(&expected)));
+    let harness = Harness::new();
+    harness.write("config.properties", &properties::render(&entries(&expected)));
     let program = r#"class Read { public static void main(String[] none) throws Exception {
         var all = new java.util.Properties();
         all.load(new java.io.FileInputStream("config.properties"));
         for (var it : all.entrySet()) System.out.write((it.getKey() + "\0" + it.getValue() + "\0").getBytes("UTF-8"));
         System.out.flush();
     } }"#;
-    bench.write("Read.java", program);
-    let printed = bench.run(Command::new("java").arg("Read.java")).expect("Java reads it");
+    harness.write("Read.java", program);
+    let printed = harness
+        .run(Command::new("java").arg("Read.java"))
+        .expect("Java reads it");
     let mut fields = printed.split_terminator('\0').map(str::to_owned);
     let found: Variables = std::iter::from_fn(|| fields.next().zip(fields.next())).collect();
     assert_eq!(found, expected);

@@ -85,7 +85,7 @@ async fn receive(call: &Call, body: Body) -> Result<Bytes, Problem> {
     }
     let length = body.size_hint().exact().and_then(|length| usize::try_from(length).ok());
     let (mut body, mut bytes) = (Limited::new(body, limits::BODY.value), Vec::new());
-    let deadline = Instant::now() + limits::BODY_TIME.time();
+    let deadline = Instant::now() + limits::BODY_TIME.duration();
     // Without a length, only reading tells whether the body is small.
     if length.is_none_or(|length| length <= SMALL_BODY) {
         in_time(call, deadline, read_past(SMALL_BODY, &mut body, &mut bytes)).await?;
@@ -296,7 +296,7 @@ fn invalid(detail: impl Into<String>) -> Problem {
 #[cfg(test)]
 mod tests {
     use confman_api::cluster::{MembershipBody, TransferBody};
-    use confman_api::internal::Initialise;
+    use confman_api::internal::InitialiseRequest;
     use serde_json::json;
 
     use super::*;
@@ -343,7 +343,11 @@ mod tests {
 
     #[test]
     fn a_wrong_field_is_named() {
-        let wrong = |text: &str| parse_json::<Initialise>(text.as_bytes()).expect_err("invalid").field;
+        let wrong = |text: &str| {
+            parse_json::<InitialiseRequest>(text.as_bytes())
+                .expect_err("invalid")
+                .field
+        };
         assert_eq!(wrong("{\"token\":7}").as_deref(), Some("token"));
         assert_eq!(wrong("{\"token\":\"t\",\"surprise\":1}").as_deref(), Some("surprise"));
         assert_eq!(wrong("{").as_deref(), Some("body"));

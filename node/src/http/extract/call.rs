@@ -165,7 +165,7 @@ impl Call {
     /// How long the answer may wait for a change.
     pub fn wait(&self) -> Result<Option<Duration>, Problem> {
         let wait = self.duration("wait")?;
-        let longest = limits::LONG_POLL.time();
+        let longest = limits::LONG_POLL.duration();
         if wait.is_some_and(|wait| wait > longest || wait.is_zero()) {
             return Err(bad_parameter("wait", "must be from 1ms to the limit").limit(limits::LONG_POLL.text()));
         }

@@ -13,7 +13,7 @@ use super::call::{Call, bad_parameter};
 
 /// The cursor for `place` in the list of `call`.
 pub fn encode(call: &Call, place: &str) -> String {
-    form::write(&fingerprint(call), place)
+    form::encode(&fingerprint(call), place)
 }
 
 /// The place that the cursor of `call` names; none without one.
@@ -24,7 +24,7 @@ pub fn decode(call: &Call) -> Result<Option<String>, Problem> {
     if text.len() > limits::CURSOR.value {
         return Err(bad_parameter("cursor", "is too long").limit(limits::CURSOR.text()));
     }
-    form::read(text, &fingerprint(call)).map(Some).ok_or_else(foreign)
+    form::decode(text, &fingerprint(call)).map(Some).ok_or_else(foreign)
 }
 
 /// The key that the cursor of `call` names; none without one.

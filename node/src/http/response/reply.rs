@@ -73,7 +73,7 @@ pub(crate) fn to_json(value: &impl Serialize) -> Result<Vec<u8>, Problem> {
 /// A JSON document as YAML.
 pub(crate) fn to_yaml(json: &[u8]) -> Result<Vec<u8>, Problem> {
     let failed = || Problem::new(ProblemType::Internal, "the answer cannot be written as YAML");
-    let yaml = confman_api::yaml::of_json(&String::from_utf8_lossy(json)).ok_or_else(failed)?;
+    let yaml = confman_api::yaml::from_json(&String::from_utf8_lossy(json)).ok_or_else(failed)?;
     Ok(yaml.into_bytes())
 }
 

@@ -28,7 +28,7 @@ use crate::http::response::{listing, reply};
 /// One page of events, without those that the query does not ask for and those of namespaces that the caller may not
 /// read; or the export.
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let namespace = target::namespace(target::behind(call.path(), call.route.prefix()))?;
+    let namespace = target::namespace(target::strip_route_prefix(call.path(), call.route.prefix()))?;
     let filter = Filter::of(call)?;
     let order = match call.parameter("order") {
         None | Some("newest") => Order::NewestFirst,

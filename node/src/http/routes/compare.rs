@@ -2,7 +2,7 @@
 
 use axum::body::Body;
 use confman_api::problem::Problem;
-use confman_api::projection::{CompareValues, Compared};
+use confman_api::projection::{CompareResponse, CompareValues};
 use http::Response;
 
 use crate::http::App;
@@ -21,7 +21,7 @@ pub async fn compare(app: &App, call: &Call, body: Body) -> Result<Response<Body
                 differing.push(key);
             }
         }
-        Ok(Compared { differing })
+        Ok(CompareResponse { differing })
     });
     reply::json(&compared.await?)
 }

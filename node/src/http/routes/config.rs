@@ -40,7 +40,7 @@ pub(super) struct Subject {
 
 /// What the path of `call` names for its caller, now; none if nothing that they may read.
 pub(super) fn subject(app: &App, call: &Call) -> Result<Option<Subject>, Problem> {
-    let target = Target::parse(target::behind(call.path(), PREFIX))?;
+    let target = Target::parse(target::strip_route_prefix(call.path(), PREFIX))?;
     let namespaces = app.reader.state().namespaces();
     let named = target.resolve(&namespaces, call.actor()?, Action::ReadPublished);
     Ok(named.map(|named| match named {
@@ -58,7 +58,7 @@ pub(super) fn subject(app: &App, call: &Call) -> Result<Option<Subject>, Problem
 /// A key's value, or a namespace's keys: whichever the path names. What may not be read does not exist.
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     // Malformed paths are refused before anything waits.
-    let path = target::behind(call.path(), PREFIX);
+    let path = target::strip_route_prefix(call.path(), PREFIX);
     let (target, wants_meta) = match target::suffixed_key(path, meta::SUFFIX) {
         Ok(Some(key)) => (Target::of_key(key), true),
         // The root namespace has no metadata, like every other.
@@ -165,7 +165,7 @@ fn missing(call: &Call, seen: Seen) -> Response<Body> {
 
 /// Writes a key directly. The rules decide in the log; what they would refuse for want of a role is not even proposed.
 pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::behind(call.path(), PREFIX))?;
+    let target = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
     let expected = negotiate::precondition(call.headers())?;
     let incoming = write::begin(app, call, body, Action::Publish, &target.namespace).await?;
     let value = body::parse_value(call, &incoming.bytes)?;

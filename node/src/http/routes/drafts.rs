@@ -29,7 +29,7 @@ const PREFIX: &str = "/api/v1/drafts";
 
 /// The draft of a key, or those of a namespace: whichever the path names.
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let target = Target::parse(target::behind(call.path(), PREFIX))?;
+    let target = Target::parse(target::strip_route_prefix(call.path(), PREFIX))?;
     let actor = call.actor()?;
     let may_read = |namespaces: &Namespaces| target.resolve(namespaces, actor, Action::ReadDrafts).is_some();
     let seen = app.fresh_for(call, may_read).await?;
@@ -86,7 +86,7 @@ async fn violations(app: &App, target: &KeyTarget, value: &ConfigValue) -> Resul
 
 /// Writes the draft of a key. It may break the schema: the answer warns, and its submission is refused.
 pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::behind(call.path(), PREFIX))?;
+    let target = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
     let expected = negotiate::precondition(call.headers())?;
     let incoming = write::begin(app, call, body, Action::EditDraft, &target.namespace).await?;
     let value = body::parse_value(call, &incoming.bytes)?;
@@ -118,7 +118,7 @@ pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
 
 /// Throws the draft of a key away.
 pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let KeyTarget { namespace, key } = target::key(target::behind(call.path(), PREFIX))?;
+    let KeyTarget { namespace, key } = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
     let expected = negotiate::precondition(call.headers())?;
     let incoming = write::begin(app, call, body, Action::EditDraft, &namespace).await?;
     let command = Command::DeleteDraft(DeleteDraft {

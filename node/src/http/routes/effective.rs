@@ -41,7 +41,7 @@ const PREFIX: &str = "/api/v1/effective";
 
 /// One value, or all of them: whichever the path names.
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let target = Target::parse(target::behind(call.path(), PREFIX))?;
+    let target = Target::parse(target::strip_route_prefix(call.path(), PREFIX))?;
     let actor = call.actor()?;
     let named = |namespaces: &Namespaces| named(&target, namespaces, actor);
     let seen = app.fresh_for(call, |namespaces| named(namespaces).is_some()).await?;
@@ -60,7 +60,7 @@ fn named<'t>(target: &'t Target, namespaces: &Namespaces, actor: &Known) -> Opti
 
 /// The namespace whose view the path of `call` names, or a key of it, for its caller now; none if nothing that they may read.
 pub(super) fn viewed(app: &App, call: &Call) -> Result<Option<NamespacePath>, Problem> {
-    let target = Target::parse(target::behind(call.path(), PREFIX))?;
+    let target = Target::parse(target::strip_route_prefix(call.path(), PREFIX))?;
     let named = named(&target, &app.reader.state().namespaces(), call.actor()?);
     Ok(named.map(|named| named.namespace().clone()))
 }

@@ -24,7 +24,7 @@ const PREFIX: &str = "/api/v1/history";
 
 /// The versions of a key, or of `KEY:diff` the difference of two.
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let path = target::behind(call.path(), PREFIX);
+    let path = target::strip_route_prefix(call.path(), PREFIX);
     let (key, is_diff) = match target::suffixed_key(path, target::DIFF)? {
         Some(key) => (key, true),
         None => (target::key(path)?, false),

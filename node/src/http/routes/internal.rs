@@ -3,7 +3,8 @@
 use axum::body::Body;
 use confman_api::cluster::{MembershipBody, TransferBody};
 use confman_api::internal::{
-    ClusterGovernance, ClusterStanding, Initialise, Items, NodeStatus, Recorded, RequestPage, RequestReference,
+    ClusterGovernance, ClusterGovernanceStatus, CommandResponse, InitialiseRequest, Items, NodeStatus, RequestPage,
+    RequestReference,
 };
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestView;
@@ -47,7 +48,7 @@ pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
 /// Bootstraps the cluster.
 pub async fn initialise(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
     let origin = call.origin()?;
-    let command: Initialise = body::read_request(call, body).await?;
+    let command: InitialiseRequest = body::read_request(call, body).await?;
     recorded(app.bootstrap.initialise(command, origin).await?)
 }
 
@@ -111,7 +112,7 @@ pub async fn cluster_standing(app: &App) -> Result<Response<Body>, Problem> {
         return Err(Problem::from_rejection(Rejection::ClusterNotInitialised));
     };
     let pending = projection::pending(state, cluster.governance_request.as_ref());
-    reply::json(&ClusterStanding {
+    reply::json(&ClusterGovernanceStatus {
         governance: ClusterGovernance::in_force(&cluster, &root),
         governance_stamp: cluster.governance_stamp,
         cluster_version: cluster.version,
@@ -280,7 +281,7 @@ fn recorded(answered: Answered) -> Result<Response<Body>, Problem> {
     if let Outcome::Request(request) = &mut outcome {
         leave_out_value(request);
     }
-    let mut response = reply::json(&Recorded::<Outcome> { outcome, position })?;
+    let mut response = reply::json(&CommandResponse::<Outcome> { outcome, position })?;
     response
         .headers_mut()
         .insert(reply::INDEX, HeaderValue::from(position.index));

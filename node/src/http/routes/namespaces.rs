@@ -31,7 +31,7 @@ const PREFIX: &str = "/api/v1/namespaces";
 
 /// Namespace and part that a path names. `/api/v1/namespaces/:settings` is the root as a whole.
 fn named(call: &Call) -> Result<(NamespacePath, Part), Problem> {
-    let behind = target::behind(call.path(), PREFIX);
+    let behind = target::strip_route_prefix(call.path(), PREFIX);
     let (path, part) = match behind.rsplit_once(':') {
         Some((path, part)) => (path, Part::parse(part)?),
         None => (behind, Part::Whole),
@@ -61,7 +61,9 @@ pub async fn list(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let items: Vec<_> = page
         .into_iter()
         .filter_map(|path| namespaces.get(path))
-        .map(|namespace| NamespaceView::within(namespace, &lineage(&namespaces, &namespace.path), now()))
+        .map(|namespace| {
+            NamespaceView::with_effective_settings(namespace, &lineage(&namespaces, &namespace.path), now())
+        })
         .map(|view| view.in_cluster(cluster.as_deref()))
         .collect();
     listing::as_of(

@@ -8,7 +8,7 @@ use confman_api::limits;
 use confman_api::parse::{ParseMessageView, ParseOptionView, ParsedView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_formats::options::Options;
-use confman_formats::{Imported, Message, Source, import};
+use confman_formats::{ImportResult, Message, Source, import};
 use http::Response;
 use tokio::time::timeout;
 
@@ -36,7 +36,7 @@ pub async fn parse(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     let name = call.parameter(FILE_NAME).unwrap_or_default().to_owned();
     let bytes = body::read(call, body).await?;
     let permit = call.pausing(async {
-        let permit = timeout(limits::LEADER_WAIT.time(), Arc::clone(&app.parses).acquire_owned()).await;
+        let permit = timeout(limits::LEADER_WAIT.duration(), Arc::clone(&app.parses).acquire_owned()).await;
         permit.ok().and_then(Result::ok).ok_or_else(|| {
             let detail = "the node is at its limit of concurrent file parses";
             Problem::new(ProblemType::Overloaded, detail).limit(limits::PARSES.text())
@@ -58,12 +58,12 @@ pub async fn parse(app: &App, call: &Call, body: Body) -> Result<Response<Body>,
     Ok(response)
 }
 
-fn view(imported: Imported) -> ParsedView {
+fn view(imported: ImportResult) -> ParsedView {
     let entries = imported.entries.into_iter();
     ParsedView {
         format: imported.format.map(|format| format.to_string()),
         changes: entries
-            .map(|(key, entry)| KeyChangeBody::of(key, Some(&entry.value)))
+            .map(|(key, entry)| KeyChangeBody::put_or_delete(key, Some(&entry.value)))
             .collect(),
         messages: imported.messages.into_iter().map(message).collect(),
     }

@@ -27,7 +27,7 @@ use crate::tasks::watch::{Filter, Interest, Keys, Kinds, Listener, Start, Step, 
 pub fn longest_wait(route: &Route, uri: &Uri) -> Duration {
     let may_wait = route.query.iter().any(|parameter| parameter.name == "wait");
     if may_wait && uri.query().is_some_and(|query| query.contains("wait=")) {
-        limits::LONG_POLL.time()
+        limits::LONG_POLL.duration()
     } else {
         Duration::ZERO
     }

@@ -9,7 +9,7 @@ use confman_api::limits;
 use confman_api::namespaces::FreezeView;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::projection::{
-    FailingWebhook, NamespaceStanding, OmittedKey, PendingGovernance, Projection, ProjectionFormat,
+    FailingWebhook, NamespaceStatus, OmittedKey, PendingGovernance, Projection, ProjectionFormat,
 };
 use confman_api::target;
 use confman_core::access::Role;
@@ -18,7 +18,7 @@ use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::value::ValueType;
 use confman_core::webhook::TargetState;
-use confman_formats::write::{Entry, Layout, RenderError, dotenv, files, flat, properties};
+use confman_formats::write::{Entry, Layout, RenderError, dotenv, files, properties, to_flat_text};
 use confman_schema::Holding;
 use confman_store::{ReadError, Room, StateReader};
 use http::Response;
@@ -79,7 +79,7 @@ pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem>
     let path = namespace(call)?;
     app.caught_up().await?;
     let (judge, rotation, counted) = (app.judge.clone(), app.rotation.clone(), path.clone());
-    let most = NamespaceStanding::MOST;
+    let most = NamespaceStatus::MAX_COUNT;
     let (keys, pending_requests, rotation_due) = app
         .list(move |view| {
             Ok((
@@ -102,7 +102,7 @@ pub async fn standing(app: &App, call: &Call) -> Result<Response<Body>, Problem>
         .filter_map(|it| it.settings.governance.freeze.as_ref()?.from);
     let next_freeze = starts.filter(|from| *from > now).min();
     let violations = crate::http::off_thread(move || judge.violations(&path)).await?;
-    reply::json(&NamespaceStanding {
+    reply::json(&NamespaceStatus {
         keys,
         pending_requests,
         rotation_due,
@@ -206,7 +206,7 @@ fn project(versions: Vec<Version>, schemas: &Holding, format: ProjectionFormat) 
                 } else {
                     &mut data
                 };
-                files.insert(name, flat(value));
+                files.insert(name, to_flat_text(value));
             }
             omitted = rendered.omitted;
         }

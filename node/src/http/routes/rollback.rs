@@ -20,7 +20,7 @@ const PREFIX: &str = "/api/v1/rollback";
 
 /// The key is in the path.
 pub async fn roll_back(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::behind(call.path(), PREFIX))?;
+    let target = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
     let incoming = write::begin(app, call, body, Action::Rollback, &target.namespace).await?;
     body::expect_json(call.headers())?;
     let asked: RollbackBody = body::parse_request(&incoming.bytes)?;

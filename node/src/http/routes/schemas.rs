@@ -23,7 +23,7 @@ const PREFIX: &str = "/api/v1/schemas";
 
 /// One revision of a schema; the last one unless another is named.
 pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let path = target::namespace(target::behind(call.path(), PREFIX))?;
+    let path = target::namespace(target::strip_route_prefix(call.path(), PREFIX))?;
     let revision = match call.parameter("revision").map(str::parse::<u64>) {
         None => None,
         Some(Ok(revision)) => Some(revision),
@@ -53,7 +53,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
 
 /// Stores the next revision; the same text again is the same revision.
 pub async fn write(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let path = target::namespace(target::behind(call.path(), PREFIX))?;
+    let path = target::namespace(target::strip_route_prefix(call.path(), PREFIX))?;
     let expected_revision = negotiate::expected_revision(call.headers())?;
     let incoming = write::begin(app, call, body, Action::Govern, &path).await?;
     body::expect_json(call.headers())?;

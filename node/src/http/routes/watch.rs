@@ -28,7 +28,7 @@ const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering")
 
 /// Opens a stream, for whoever may read the namespace.
 pub async fn open(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
-    let namespace = target::namespace(target::behind(call.path(), PREFIX))?;
+    let namespace = target::namespace(target::strip_route_prefix(call.path(), PREFIX))?;
     negotiate::require_accepted(call.headers(), EVENT_STREAM)?;
     let interest = Interest {
         namespace,

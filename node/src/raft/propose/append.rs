@@ -38,7 +38,7 @@ impl Proposer {
     /// Judges `proposal` and offers it to the log at once, unless that takes long; the future says what came of it.
     pub(super) fn append(&self, mut proposal: Proposal, span: Span) -> impl Future<Output = Attempt> + Send + 'static {
         let offered = Instant::now();
-        let limit = limits::WRITE_TIME.time();
+        let limit = limits::WRITE_TIME.duration();
         let answer = match self.judge(&self.inner.hurried, &mut proposal) {
             Ok(()) => Ok(Either::Left(self.inner.log.offer(EncodedProposal::encode(&proposal)))),
             Err(Unjudged::Answered(attempt)) => Err(attempt),

@@ -40,7 +40,7 @@ impl GroupCommit {
 }
 
 async fn run(raft: Raft, mut offered: mpsc::UnboundedReceiver<Offered>) {
-    let limit = limits::WRITE_TIME.time();
+    let limit = limits::WRITE_TIME.duration();
     let mut group = Vec::new();
     while offered.recv_many(&mut group, limits::WRITES.value).await > 0 {
         // Who has given up by now was told that it may be written; it need not be.

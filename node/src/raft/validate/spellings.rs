@@ -10,7 +10,7 @@ use std::time::Instant;
 use confman_core::effect::{Edit, Effect, may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
-use confman_formats::spring::{ChangedProperties, Locks};
+use confman_formats::spring::{ChangedProperties, FinalLocks};
 use confman_store::{LiveRange, ReadError, Room, SnapshotView};
 
 use super::violations::check_deadline;
@@ -37,13 +37,13 @@ impl Judge {
         let stored = self.locks(state, namespace, keys.iter().copied())?;
         let (wider, narrower) = match edit {
             Edit::Values(_) => {
-                let mut new = Locks::default();
+                let mut new = FinalLocks::default();
                 for (key, value) in edit.new_values().filter(|(key, _)| keys.contains(key)) {
                     new.add_key(key, &self.opened(namespace, key, value));
                 }
                 (new, stored)
             }
-            Edit::Final(..) | Edit::Settings(_) | Edit::Create => (stored, Locks::default()),
+            Edit::Final(..) | Edit::Settings(_) | Edit::Create => (stored, FinalLocks::default()),
         };
         if wider == narrower {
             return Ok(None);
@@ -91,7 +91,8 @@ impl Judge {
                 let overriding = state
                     .version(&origin.namespace, key, origin.version)?
                     .and_then(|it| it.value);
-                if overriding.is_some_and(|it| changed.reach(view.path(), &self.opened(&origin.namespace, key, &it))) {
+                if overriding.is_some_and(|it| changed.affects(view.path(), &self.opened(&origin.namespace, key, &it)))
+                {
                     merged.insert(view.path().clone());
                 }
             }
@@ -105,8 +106,8 @@ impl Judge {
         state: &SnapshotView<'_>,
         namespace: &NamespacePath,
         keys: impl Iterator<Item = &'k ConfigKey>,
-    ) -> Result<Locks, ReadError> {
-        let mut locks = Locks::default();
+    ) -> Result<FinalLocks, ReadError> {
+        let mut locks = FinalLocks::default();
         for key in keys {
             if let Some(value) = state.live(namespace, key)?.and_then(|live| live.value) {
                 locks.add_key(key, &self.opened(namespace, key, &value));
@@ -119,8 +120,8 @@ impl Judge {
         &self,
         state: &SnapshotView<'_>,
         namespace: &NamespacePath,
-        wider: &Locks,
-        narrower: &Locks,
+        wider: &FinalLocks,
+        narrower: &FinalLocks,
     ) -> Result<bool, ReadError> {
         let (mut after, mut overrides) = (None, false);
         loop {
@@ -137,7 +138,7 @@ impl Judge {
                     } else {
                         Cow::Borrowed(value)
                     };
-                    overrides = wider.override_more_than(narrower, &version.key, &value);
+                    overrides = wider.locks_more_than(narrower, &version.key, &value);
                 }
             })?;
             if overrides || next.is_none() {

@@ -239,7 +239,7 @@ fn unnamed() -> Violation {
 
 /// Refuses a change whose validation, begun at `started`, has used up its time.
 pub(super) fn check_deadline(started: Instant) -> Result<(), Rejection> {
-    if started.elapsed() <= limits::VALIDATION_TIME.time() {
+    if started.elapsed() <= limits::VALIDATION_TIME.duration() {
         return Ok(());
     }
     Err(Rejection::InvalidField {

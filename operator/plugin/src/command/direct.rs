@@ -124,7 +124,7 @@ pub(super) async fn submit(options: &Options, args: &Submit) -> Result<(), Failu
         )));
     }
     let (value, nodes) = (args.change.value(!args.draft)?, Nodes::direct(options)?);
-    let change = KeyChangeBody::of(place.key()?.clone(), value.as_ref());
+    let change = KeyChangeBody::put_or_delete(place.key()?.clone(), value.as_ref());
     let mut body = OpenRequestBody {
         expected_version: about.expected_version,
         reason: about.reason.clone(),

@@ -64,7 +64,7 @@ fn document(view: &View, withheld: &BTreeSet<ConfigKey>) -> Result<String, Failu
     let shown = view.own().filter(|value| !withheld.contains(&value.key));
     let shown: BTreeMap<_, &RawValue> = shown.map(|value| (&value.key, &*value.value)).collect();
     let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
-    let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::of_json(&json));
+    let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
     let yaml = yaml.ok_or_else(|| Kind::Fault.because("the values are nested too deeply for YAML"))?;
     let notes: Vec<_> = withheld
         .iter()

@@ -101,7 +101,7 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
 
 fn format(options: &Options, args: &Export, values: &Values) -> Format {
     let is_file = args.key.is_some() && values.values().all(|value| value.json_string().is_some());
-    let named = || Format::of_file(args.to_file.as_ref()?.to_str()?);
+    let named = || Format::from_file_name(args.to_file.as_ref()?.to_str()?);
     let printed = if options.output == output::Format::Json {
         Format::Json
     } else {

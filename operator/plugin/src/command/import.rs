@@ -7,8 +7,8 @@ use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::RequestSpec;
 use confman_api::value::{ConfigValue, ValueType};
-use confman_formats::write::flat;
-use confman_formats::{Entry, Imported};
+use confman_formats::write::to_flat_text;
+use confman_formats::{Entry, ImportResult};
 use confman_translate::{changes, inheritance};
 use serde_json::json;
 
@@ -106,7 +106,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
 fn change_set(view: &View, changes: &Changes) -> ChangeSetBody {
     let changes = changes.iter().map(|(key, value)| KeyChangeBody {
         expected_version: Some(view.own_value(key).map_or(0, |live| live.version)),
-        ..KeyChangeBody::of(key.clone(), value.as_ref())
+        ..KeyChangeBody::put_or_delete(key.clone(), value.as_ref())
     });
     ChangeSetBody {
         changes: Some(changes.collect()),
@@ -115,7 +115,7 @@ fn change_set(view: &View, changes: &Changes) -> ChangeSetBody {
 }
 
 /// The keys whose old or new value is inherited, by a dry run: only the nodes know what a deletion reveals.
-async fn preview_effective(view: &View, imported: &Imported, changes: &Changes) -> Vec<String> {
+async fn preview_effective(view: &View, imported: &ImportResult, changes: &Changes) -> Vec<String> {
     let is_inherited = |key| view.values.contains_key(key) && view.own_value(key).is_none();
     if !changes.iter().any(|(key, value)| value.is_none() || is_inherited(key)) {
         return Vec::new();
@@ -162,7 +162,12 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
 }
 
 /// Prints the changes, and returns them if they are to be submitted.
-async fn plan(options: &Options, args: &Import, view: &View, imported: &Imported) -> Result<Option<Changes>, Failure> {
+async fn plan(
+    options: &Options,
+    args: &Import,
+    view: &View,
+    imported: &ImportResult,
+) -> Result<Option<Changes>, Failure> {
     let live = |key: &ConfigKey| view.own_value(key).map(value).transpose();
     let mut changes = Changes::new();
     for (key, entry) in &imported.entries {
@@ -229,7 +234,7 @@ fn is_sensitive(view: &View, key: &ConfigKey) -> bool {
 }
 
 /// Whether the schema or the import takes `key` for a secret.
-fn is_secret(view: &View, imported: &Imported, key: &ConfigKey) -> bool {
+fn is_secret(view: &View, imported: &ImportResult, key: &ConfigKey) -> bool {
     is_sensitive(view, key) || imported.entries.get(key).is_some_and(|it| it.is_credential)
 }
 
@@ -237,7 +242,7 @@ fn is_secret(view: &View, imported: &Imported, key: &ConfigKey) -> bool {
 fn is_unchanged(live: &ConfigValue, entry: &Entry) -> bool {
     let has_no_type = live.json_string().is_some() || !entry.format.is_typed();
     let is_text = entry.value.value_type() == ValueType::String;
-    *live == entry.value || (is_text && has_no_type && flat(live) == flat(&entry.value))
+    *live == entry.value || (is_text && has_no_type && to_flat_text(live) == to_flat_text(&entry.value))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! `watch`: changes as they happen, until somebody ends it.
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::client::{WatchOptions, Watched};
+use confman_api::client::{WatchEvent, WatchOptions};
 use confman_api::watch::{ChangeKind, ChangeView};
 
 use crate::candidates;
@@ -45,15 +45,15 @@ pub(crate) async fn run(connection: &Connection, args: &Watch) -> Result<(), Fai
     loop {
         let next = watch.next().await;
         match next.map_err(|error| nodes.failure(&format!("watch {namespace}"), &error))? {
-            Watched::Ready(_) => tell(&format!("{QUIET}Watching {namespace}; press Ctrl-C to stop{QUIET:#}")),
-            Watched::Reset(_) => tell(&format!(
+            WatchEvent::Ready(_) => tell(&format!("{QUIET}Watching {namespace}; press Ctrl-C to stop{QUIET:#}")),
+            WatchEvent::Reset(_) => tell(&format!(
                 "Changes may have been missed here: {KUBECTL_CONFMAN} audit shows them all"
             )),
-            Watched::Change(_, change) if connection.options.output.is_data() => {
+            WatchEvent::Change(_, change) if connection.options.output.is_data() => {
                 let unwritable = |error| Kind::Fault.because(format!("the change cannot be printed: {error}"));
                 write(&(serde_json::to_string(&change).map_err(unwritable)? + "\n"))?;
             }
-            Watched::Change(_, change) => write(&line(&change))?,
+            WatchEvent::Change(_, change) => write(&line(&change))?,
         }
     }
 }

@@ -37,7 +37,10 @@ pub(super) async fn take_if_wanted(observed: &Observed, context: &Context) {
     };
     let (cluster, pod) = (observed.cluster.name_any(), &leader.pod);
     let courier = context.couriers.get(&observed.cluster).await;
-    let Some(courier) = courier.ok().and_then(|courier| courier.only(&leader.courier_url).ok()) else {
+    let Some(courier) = courier
+        .ok()
+        .and_then(|courier| courier.for_endpoint(&leader.courier_url).ok())
+    else {
         return;
     };
     match courier.begin_backup().await {

@@ -3,7 +3,7 @@
 mod change;
 
 use confman_api::ids::ClusterId;
-use confman_api::internal::{Initialise, RegisterStampKey, RetireStampKey};
+use confman_api::internal::{InitialiseRequest, RegisterStampKey, RetireStampKey};
 use confman_api::stamp::{KeyRetirementStatement, Signed, StampKeyStatement};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
@@ -67,7 +67,12 @@ async fn apply(objects: &[DynamicObject], observed: &Observed, context: &Context
     Ok(())
 }
 
-async fn initialise(body: &Initialise, observed: &Observed, context: &Context, done: &mut Done) -> Result<(), Error> {
+async fn initialise(
+    body: &InitialiseRequest,
+    observed: &Observed,
+    context: &Context,
+    done: &mut Done,
+) -> Result<(), Error> {
     let courier = context.couriers.get(&observed.cluster).await?;
     match courier.initialise(body).await {
         Ok(recorded) => {

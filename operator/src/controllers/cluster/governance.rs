@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::digest::Digest;
-use confman_api::internal::{ClusterGovernance, ClusterStanding, GovernCluster, Rejection};
+use confman_api::internal::{ClusterGovernance, ClusterGovernanceStatus, GovernCluster, Rejection};
 use confman_api::principal::Principal;
 use confman_api::projection::PendingGovernance;
 use confman_api::stamp::{GovernanceStatement, Signed};
@@ -49,7 +49,7 @@ enum Plan {
 /// What came of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Governed {
-    standing: ClusterStanding,
+    standing: ClusterGovernanceStatus,
     refused_reviews: Vec<RefusedReview>,
     /// Who has agreed to what waited, as the nodes have verified.
     agreed: BTreeSet<Principal>,
@@ -80,7 +80,7 @@ pub(super) async fn govern(observed: &Observed, context: &Context) -> Option<Gov
     }
 }
 
-async fn govern_by(cluster: &ConfmanCluster, courier: &CourierClient, context: &Context) -> Result<Governed, Error> {
+async fn govern_by(cluster: &ConfmanCluster, courier: &OperatorClient, context: &Context) -> Result<Governed, Error> {
     let mut governed = Governed {
         standing: standing(courier).await?,
         refused_reviews: Vec::new(),
@@ -96,15 +96,15 @@ async fn govern_by(cluster: &ConfmanCluster, courier: &CourierClient, context: &
     Ok(governed)
 }
 
-async fn standing(courier: &CourierClient) -> Result<ClusterStanding, Error> {
-    let standing = courier.cluster_standing().await;
+async fn standing(courier: &OperatorClient) -> Result<ClusterGovernanceStatus, Error> {
+    let standing = courier.governance_status().await;
     standing.map_err(Error::node("read the cluster's governance"))
 }
 
 /// Sends the spec and the reviews, and notes in `governed` what came of them.
 async fn relay(
     cluster: &ConfmanCluster,
-    courier: &CourierClient,
+    courier: &OperatorClient,
     context: &Context,
     governed: &mut Governed,
 ) -> Result<(), Error> {
@@ -122,7 +122,7 @@ async fn relay(
             } else {
                 let mut answer = signing.sign(&mut command.stamp).await?;
                 if answer == Verdict::Accepted(()) {
-                    answer = verdict(courier.govern(&command).await, "govern the cluster")?.map(drop);
+                    answer = verdict(courier.set_governance(&command).await, "govern the cluster")?.map(drop);
                 }
                 answers.remember(&uid, question, answer.clone());
                 governed.standing = standing(courier).await?;
@@ -160,7 +160,7 @@ fn reviews(cluster: &ConfmanCluster) -> &[Review] {
     cluster.status.as_ref().map_or(&[][..], |status| &status.reviews)
 }
 
-fn plan(cluster: &ConfmanCluster, standing: &ClusterStanding) -> Plan {
+fn plan(cluster: &ConfmanCluster, standing: &ClusterGovernanceStatus) -> Plan {
     // A spec that cannot be understood stalls the cluster as a whole.
     let Ok(governance) = translate::cluster_governance(&cluster.spec) else {
         return Plan::Nothing;
@@ -341,7 +341,7 @@ mod tests {
 
     fn governed(in_force: Option<Digest>) -> Governed {
         Governed {
-            standing: ClusterStanding {
+            standing: ClusterGovernanceStatus {
                 governance: admins(&["ann"]),
                 governance_stamp: in_force,
                 pending: None,

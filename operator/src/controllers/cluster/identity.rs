@@ -1,6 +1,6 @@
 //! The `IdentityRules` condition: whether four-eyes approval holds for the logins of this cluster.
 
-use confman_api::internal::ClusterStanding;
+use confman_api::internal::ClusterGovernanceStatus;
 use confman_crds::ConfmanCluster;
 use confman_translate::admins_warning;
 use kube::ResourceExt as _;
@@ -11,7 +11,7 @@ use crate::runtime::conditions::Wanted;
 pub(super) const IDENTITY_RULES: &str = "IdentityRules";
 
 /// The condition for the rules in force.
-pub(super) fn condition(cluster: &ConfmanCluster, standing: &ClusterStanding) -> Wanted {
+pub(super) fn condition(cluster: &ConfmanCluster, standing: &ClusterGovernanceStatus) -> Wanted {
     let Some(preset) = standing.governance.identity.preset else {
         let first = if standing.cluster_version < 2 {
             "upgrade the nodes, wait until status.clusterVersion is 2, then "

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use confman_api::ids::Timestamp;
-use confman_api::internal::{Initialise, NodeStatus, StampKey};
+use confman_api::internal::{InitialiseRequest, NodeStatus, StampKey};
 use confman_api::stamp::{KeyRetirementStatement, Signed, StampKeyStatement};
 use confman_crds::{ConfmanCluster, Storage, Tls};
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -307,7 +307,7 @@ pub(crate) enum Step {
     /// Make everything else as it should be.
     Apply(Vec<DynamicObject>),
     /// Bootstrap.
-    Initialise(Box<Initialise>),
+    Initialise(Box<InitialiseRequest>),
     /// Tell the cluster of a stamp key that one of its own vouches for.
     RegisterStampKey(Signed<StampKeyStatement>),
     /// Tell the cluster to stop accepting a stamp key.

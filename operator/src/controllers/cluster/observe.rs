@@ -9,7 +9,7 @@ mod volumes;
 
 use std::time::Duration;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::ids::ClusterId;
 use confman_api::internal::{NodeStatus, RetireStampKey};
 use confman_crds::ConfmanCluster;
@@ -224,8 +224,8 @@ async fn look_at_stamp_keys(observed: &mut Observed, context: &Context) {
 }
 
 /// Whether the cluster version allows it.
-async fn can_retire_keys(courier: &CourierClient) -> bool {
-    let asked = tokio::time::timeout(STATUS_TIMEOUT, courier.cluster_standing()).await;
+async fn can_retire_keys(courier: &OperatorClient) -> bool {
+    let asked = tokio::time::timeout(STATUS_TIMEOUT, courier.governance_status()).await;
     matches!(asked, Ok(Ok(standing)) if standing.cluster_version >= RetireStampKey::CLUSTER_VERSION)
 }
 
@@ -261,8 +261,8 @@ async fn answers(observed: &Observed, context: &Context) -> Result<Vec<Option<No
     Ok(answers)
 }
 
-async fn ask(courier: &CourierClient, node: &NodeAddress) -> Option<NodeStatus> {
-    let only = courier.only(&node.courier_url).ok()?;
+async fn ask(courier: &OperatorClient, node: &NodeAddress) -> Option<NodeStatus> {
+    let only = courier.for_endpoint(&node.courier_url).ok()?;
     let answered = tokio::time::timeout(STATUS_TIMEOUT, only.status()).await;
     match answered {
         Ok(Ok(status)) => Some(status),

@@ -9,7 +9,7 @@ mod secrets;
 mod volumes;
 
 use confman_api::ids::ClusterId;
-use confman_api::internal::Initialise;
+use confman_api::internal::InitialiseRequest;
 use confman_translate as translate;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -266,7 +266,7 @@ fn adopt(observed: &Observed) -> Option<Standing> {
     Some(Standing::Stalled("NothingToAdopt", message))
 }
 
-type InitialiseFor = Box<dyn FnOnce(String, confman_api::internal::StampKey) -> Initialise>;
+type InitialiseFor = Box<dyn FnOnce(String, confman_api::internal::StampKey) -> InitialiseRequest>;
 
 /// What bootstrap says, but for token and key; or which field is wrong.
 fn initialise(observed: &Observed) -> Result<InitialiseFor, String> {
@@ -276,7 +276,7 @@ fn initialise(observed: &Observed) -> Result<InitialiseFor, String> {
     let cluster_id =
         ClusterId::parse(&cluster.uid().unwrap_or_default()).map_err(|error| format!("metadata.uid: {error}"))?;
     let members = observed.nodes.iter().map(|node| node.peer_address.clone()).collect();
-    Ok(Box::new(move |token, stamp_key| Initialise {
+    Ok(Box::new(move |token, stamp_key| InitialiseRequest {
         token,
         cluster_id,
         kubernetes_namespace: names.namespace,

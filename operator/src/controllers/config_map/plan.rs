@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use confman_api::digest::Digest;
 use confman_api::projection::Projection;
 use confman_crds::{
-    ConfigNamespace, DeletionPolicy, PROJECTION, PROJECTION_DIGEST, PROJECTION_OF, PROJECTION_REVISION,
+    ConfigNamespace, DeletionPolicy, PROJECTION, PROJECTION_DIGEST, PROJECTION_OWNER, PROJECTION_REVISION,
 };
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -126,7 +126,7 @@ fn wanted(
     map.metadata.namespace = owner.namespace();
     map.labels_mut().insert(PROJECTION.to_owned(), "true".to_owned());
     map.annotations_mut().extend([
-        (PROJECTION_OF.to_owned(), owner.name_any()),
+        (PROJECTION_OWNER.to_owned(), owner.name_any()),
         (PROJECTION_DIGEST.to_owned(), digest(files)),
     ]);
     let goes_with_owner = owner.spec.deletion_policy == Some(DeletionPolicy::Delete);
@@ -154,7 +154,7 @@ fn check_own(owner: &ConfigNamespace, present: &ConfigMap) -> Result<(), Trouble
     }
     let mut managers = present.managed_fields().iter().map(|entry| entry.manager.as_deref());
     let is_written_by_us = managers.any(|manager| manager == Some(FIELD_MANAGER));
-    match present.annotations().get(PROJECTION_OF) {
+    match present.annotations().get(PROJECTION_OWNER) {
         Some(of) if *of == owner.name_any() => Ok(()),
         Some(other) => taken(format!(
             "ConfigMap {name} is a projection of ConfigNamespace {other}: choose another configMapName"
@@ -206,7 +206,7 @@ mod tests {
             (map.name_any(), map.namespace()),
             ("shop".to_owned(), Some("apps".to_owned()))
         );
-        assert_eq!(map.annotations()[PROJECTION_OF], "payments");
+        assert_eq!(map.annotations()[PROJECTION_OWNER], "payments");
         assert_eq!(map.annotations()[PROJECTION_REVISION], "7");
         assert!(map.annotations()[PROJECTION_DIGEST].starts_with("sha256:"));
         assert_eq!(map.data.expect("text")["colour"], "blue");

@@ -1,6 +1,6 @@
 //! Asks the cluster for the files of a projection.
 
-use confman_api::client::{ClientError, CourierClient};
+use confman_api::client::{ClientError, OperatorClient};
 use confman_api::problem::ProblemType;
 use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery};
 use confman_crds::{ConfigNamespace, Projection as Spec};
@@ -13,7 +13,7 @@ use crate::error::Error;
 pub(in crate::controllers) async fn files(
     object: &ConfigNamespace,
     projection: &Spec,
-    courier: &CourierClient,
+    courier: &OperatorClient,
 ) -> Result<Result<Projection, Trouble>, Error> {
     let Ok(namespace) = translate::path(&object.spec) else {
         return Err(Error::Incomplete("valid path"));

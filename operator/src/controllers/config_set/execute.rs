@@ -1,6 +1,6 @@
 //! Creates, withdraws and deletes the requests of a `ConfigSet`.
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::ids::RequestId;
 use confman_api::internal::{Outcome, RequestState, WithdrawCause, WithdrawRequest};
 use confman_crds::{CONFIG_SET_LABEL, PublishRequest};
@@ -16,7 +16,7 @@ use crate::runtime::context::Context;
 pub(super) async fn execute(
     plan: &Plan,
     observed: &Observed,
-    courier: Option<&CourierClient>,
+    courier: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<Vec<String>, Error> {
     let mut published = Vec::new();
@@ -46,7 +46,7 @@ pub(super) async fn execute(
 }
 
 /// The keys that the request has changed, if it is published already.
-async fn withdraw(child: &Child, courier: &CourierClient) -> Result<Option<Vec<String>>, Error> {
+async fn withdraw(child: &Child, courier: &OperatorClient) -> Result<Option<Vec<String>>, Error> {
     let command = WithdrawRequest {
         request_id: RequestId::parse(&child.uid).map_err(|_| Error::Incomplete("usable uid"))?,
         cause: WithdrawCause::ObjectDeleted,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_api::ids::ConfigKey;
-use confman_api::projection::Compared;
+use confman_api::projection::CompareResponse;
 use confman_crds::{ConfigSet, PublishRequest};
 use confman_translate::FieldError;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -26,7 +26,7 @@ pub(super) struct Observed {
     /// All requests of earlier edits, newest first.
     pub(super) earlier: Vec<Arc<RequestSummary>>,
     /// Which of its listed or published keys are not as the spec says, or why the cluster cannot be asked.
-    pub(super) live: Result<Compared, (&'static str, String)>,
+    pub(super) live: Result<CompareResponse, (&'static str, String)>,
     /// The keys that other `ConfigSet`s list in the same namespace, each with the name of one of them.
     pub(super) claimed: BTreeMap<String, String>,
     /// When it was observed.

@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::ids::ConfigKey;
-use confman_api::projection::{CompareValues, Compared};
+use confman_api::projection::{CompareResponse, CompareValues};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, PublishRequest};
 use confman_translate::config_set;
@@ -21,7 +21,7 @@ use crate::runtime::reach::{self, CLUSTER_UNAVAILABLE, Way};
 pub(super) async fn observe(
     seen: &ConfigSetSummary,
     context: &Context,
-) -> Result<Option<(Observed, Option<CourierClient>)>, Error> {
+) -> Result<Option<(Observed, Option<OperatorClient>)>, Error> {
     let (namespace, name) = (seen.namespace().unwrap_or_default(), seen.name_any());
     let set = context.api::<ConfigSet>(&namespace).get_opt(&name).await;
     let set = set.map_err(Error::kubernetes("read the ConfigSet"))?;
@@ -84,7 +84,7 @@ async fn compare(
     (set, previous): (&ConfigSet, Option<&PublishRequest>),
     desired: &BTreeMap<ConfigKey, ConfigValue>,
     way: &Way,
-) -> Result<Result<Compared, (&'static str, String)>, Error> {
+) -> Result<Result<CompareResponse, (&'static str, String)>, Error> {
     let published = set.status.iter().flat_map(|status| &status.published_keys);
     let deletes = set.spec.edit.iter().flat_map(|edit| &edit.deletes);
     let unrecorded = previous

@@ -1,6 +1,6 @@
 //! Decides whether the last edit needs a request, and which requests are no longer needed.
 
-use confman_api::projection::Compared;
+use confman_api::projection::CompareResponse;
 use kube::ResourceExt;
 
 use super::model::{Child, Observed, Plan, Stage, is_final, state};
@@ -89,7 +89,7 @@ fn stage(observed: &Observed) -> Stage {
 }
 
 /// The keys that keep the live values from equalling the spec.
-fn differing(observed: &Observed, live: &Compared) -> Vec<String> {
+fn differing(observed: &Observed, live: &CompareResponse) -> Vec<String> {
     // A key that another set lists has moved there.
     let is_pruned = |key: &str| observed.set.spec.prune && !observed.claimed.contains_key(key);
     let keys = live.differing.iter().map(ToString::to_string);

@@ -1,6 +1,6 @@
 //! Sends the commands of a plan.
 
-use confman_api::client::{ClientError, CourierClient};
+use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::Outcome;
 use confman_crds::{ConfigNamespaceSpec, Workflow};
 
@@ -16,7 +16,7 @@ use crate::runtime::signing::Signing;
 pub(super) async fn execute(
     plan: &Plan,
     observed: &Observed,
-    courier: Option<&CourierClient>,
+    courier: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<Done, Error> {
     let (Plan::Declare(releases, command), Some(courier)) = (plan, courier) else {

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use confman_api::projection::NamespaceStanding;
+use confman_api::projection::NamespaceStatus;
 use confman_translate::terms::FROZEN;
 
 use crate::runtime::backoff::until;
 use crate::runtime::conditions::Wanted;
 
 /// The condition; none unless a freeze is in force or ahead.
-pub(super) fn condition(standing: &NamespaceStanding) -> Option<Wanted> {
+pub(super) fn condition(standing: &NamespaceStatus) -> Option<Wanted> {
     let Some(freeze) = &standing.freeze else {
         let message = format!("a freeze begins at {}", standing.next_freeze?);
         return Some(Wanted::new(FROZEN, "False", "FreezeScheduled", message));
@@ -27,7 +27,7 @@ pub(super) fn condition(standing: &NamespaceStanding) -> Option<Wanted> {
 }
 
 /// The delay until a freeze next begins or ends. Nothing in the Raft log marks that.
-pub(super) fn next_change(standing: &NamespaceStanding, now: jiff::Timestamp) -> Option<Duration> {
+pub(super) fn next_change(standing: &NamespaceStatus, now: jiff::Timestamp) -> Option<Duration> {
     let end = standing.freeze.as_ref().and_then(|freeze| freeze.until);
     let next = end.into_iter().chain(standing.next_freeze).min()?;
     // The nodes' clocks are further behind than expected.

@@ -1,7 +1,7 @@
 //! What Kubernetes shows of a declared namespace beside its settings: numbers, and its `ConfigMap`s.
 
-use confman_api::client::CourierClient;
-use confman_api::projection::{NamespaceStanding, PendingGovernance};
+use confman_api::client::OperatorClient;
+use confman_api::projection::{NamespaceStatus, PendingGovernance};
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{DELIVERED, RefusedReview};
 use confman_translate as translate;
@@ -41,7 +41,7 @@ const NAMED_KEYS: usize = 10;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Mirror {
     /// None where the cluster was not asked.
-    pub standing: Option<NamespaceStanding>,
+    pub standing: Option<NamespaceStatus>,
     /// The path is the object's only once others agree: until then it learns nothing of `standing` but what waits.
     pub is_adopting: bool,
     /// Whether the projections and the watch of the spec are in effect, rather than earlier ones.
@@ -64,7 +64,7 @@ pub(super) struct Mirror {
 pub(super) async fn mirror(
     observed: &Observed,
     done: &Done,
-    courier: Option<&CourierClient>,
+    courier: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<Mirror, Error> {
     let object = &observed.object;
@@ -87,7 +87,7 @@ pub(super) async fn mirror(
     }
     let stands = async || {
         courier
-            .standing(&path)
+            .namespace_status(&path)
             .await
             .map_err(Error::node("read the namespace's status"))
     };
@@ -180,9 +180,9 @@ pub(super) fn is_obstacle(told: &Condition) -> bool {
 impl Mirror {
     fn adopting(governance: Option<PendingGovernance>, refused_reviews: Vec<RefusedReview>) -> Self {
         Self {
-            standing: Some(NamespaceStanding {
+            standing: Some(NamespaceStatus {
                 governance,
-                ..NamespaceStanding::default()
+                ..NamespaceStatus::default()
             }),
             is_adopting: true,
             refused_reviews,
@@ -257,9 +257,9 @@ mod tests {
         let told = |count: usize| {
             let key = |number| ConfigKey::parse(&format!("key-{number:02}")).expect("a key");
             let mirror = Mirror {
-                standing: Some(NamespaceStanding {
+                standing: Some(NamespaceStatus {
                     rotation_due: (0..count).map(key).collect(),
-                    ..NamespaceStanding::default()
+                    ..NamespaceStatus::default()
                 }),
                 ..Mirror::default()
             };

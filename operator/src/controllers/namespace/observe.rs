@@ -1,6 +1,6 @@
 //! What is there: the object, and the namespaces that the cluster knows.
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_api::safeguards::GOVERNED_SAFEGUARDS;
 use confman_crds::ConfigNamespace;
@@ -20,7 +20,7 @@ use crate::runtime::reach::{self, CLUSTER_UNAVAILABLE, Reach};
 pub(super) async fn observe(
     object: &ConfigNamespace,
     context: &Context,
-) -> Result<(Observed, Option<CourierClient>), Error> {
+) -> Result<(Observed, Option<OperatorClient>), Error> {
     let (known, courier) = match reach::cluster(context, &Names::referred_to_by(object)).await? {
         Reach::NotYet(reason, message) => (Known::NotYet(reason, message), None),
         Reach::Ready(courier, id) => {

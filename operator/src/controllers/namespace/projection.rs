@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::projection::OmittedKey;
 use confman_crds::{ConfigNamespace, Projection as Spec, RolloutStatus};
 use confman_translate::rollout::stages;
@@ -23,7 +23,7 @@ type Problem = (String, String);
 /// Brings every projection of `object` up to date, and gives the condition; none without projections.
 pub(super) async fn project(
     object: &ConfigNamespace,
-    courier: &CourierClient,
+    courier: &OperatorClient,
     context: &Context,
 ) -> Result<Option<Wanted>, Error> {
     let conditions = object.status.iter().flat_map(|status| &status.conditions);
@@ -40,7 +40,7 @@ pub(super) async fn project(
 /// The same for an object whose spec is not in effect: by the projections that it had before.
 pub(super) async fn project_in_force(
     object: &ConfigNamespace,
-    courier: &CourierClient,
+    courier: &OperatorClient,
     context: &Context,
 ) -> Result<Option<Wanted>, Error> {
     if in_force(object).is_empty() {
@@ -59,7 +59,7 @@ fn in_force(object: &ConfigNamespace) -> &[Spec] {
 
 async fn project_all(
     object: &ConfigNamespace,
-    courier: &CourierClient,
+    courier: &OperatorClient,
     context: &Context,
 ) -> Result<Option<Wanted>, Error> {
     let projections = &object.spec.projections;

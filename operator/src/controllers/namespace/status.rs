@@ -198,7 +198,7 @@ pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, c
 
 #[cfg(test)]
 mod tests {
-    use confman_api::projection::NamespaceStanding;
+    use confman_api::projection::NamespaceStatus;
     use serde_json::json;
 
     use super::*;
@@ -224,7 +224,7 @@ mod tests {
             governs_safeguards: true,
         };
         let mirror = Mirror {
-            standing: Some(NamespaceStanding::default()),
+            standing: Some(NamespaceStatus::default()),
             ..Mirror::default()
         };
         let after = |done: &Done| {

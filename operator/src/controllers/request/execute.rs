@@ -1,6 +1,6 @@
 //! Sends the commands of a plan. Each is idempotent by the object's UID, so that none is lost or counted twice.
 
-use confman_api::client::{ClientError, CourierClient};
+use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::{Rejection, WithdrawCause};
 use confman_crds::Violation;
 use confman_translate::text::cut;
@@ -21,7 +21,7 @@ const MAX_TEXT_BYTES: usize = 1024;
 pub(super) async fn execute(
     plan: &Plan,
     observed: &Observed,
-    courier: Option<&CourierClient>,
+    courier: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<Done, Error> {
     let mut done = Done::default();
@@ -64,7 +64,7 @@ pub(super) async fn execute(
 async fn send(
     relay: Relay,
     observed: &Observed,
-    (courier, signing): (&CourierClient, &Signing<'_>),
+    (courier, signing): (&OperatorClient, &Signing<'_>),
     context: &Context,
     done: &mut Done,
 ) -> Result<bool, Error> {

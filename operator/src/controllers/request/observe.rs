@@ -1,6 +1,6 @@
 //! What is there: the whole object, its namespace, and the cluster's view of the request.
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::ids::RequestId;
 use confman_api::publish_request::Terms;
 use confman_crds::PublishRequest;
@@ -21,7 +21,7 @@ pub(super) enum Looked {
     /// Nobody can read it: why.
     Unreadable(String),
     /// All of it, and a courier where the cluster can be reached.
-    Seen(Box<Observed>, Option<CourierClient>),
+    Seen(Box<Observed>, Option<OperatorClient>),
 }
 
 /// Looks.

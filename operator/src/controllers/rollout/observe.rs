@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use confman_api::client::CourierClient;
+use confman_api::client::OperatorClient;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::projection::Projection as Files;
 use confman_crds::{ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WorkloadKind, WorkloadRef};
@@ -29,7 +29,7 @@ pub(super) struct Owner<'a> {
     pub(super) object: &'a ConfigNamespace,
     pub(super) path: NamespacePath,
     pub(super) cluster: &'a ConfmanCluster,
-    pub(super) nodes: &'a CourierClient,
+    pub(super) nodes: &'a OperatorClient,
     pub(super) context: &'a Context,
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_api::client::{ClientError, Watch, Watched};
+use confman_api::client::{ClientError, Watch, WatchEvent};
 use confman_api::ids::RequestId;
 use confman_api::watch::{AuditAction, ChangeView};
 use confman_crds::ConfigNamespace;
@@ -90,7 +90,7 @@ impl Stream<'_> {
                 tokio::time::sleep(REST).await;
             }
             match timeout_at(due, self.watch.next()).await {
-                Ok(Ok(Watched::Change(_, change))) => {
+                Ok(Ok(WatchEvent::Change(_, change))) => {
                     if changes.is_empty() {
                         due = Instant::now() + GATHER;
                     }
@@ -99,7 +99,7 @@ impl Stream<'_> {
                         told += usize::from(self.tell(&change).await);
                     }
                 }
-                Ok(Ok(Watched::Ready(_) | Watched::Reset(_))) => self.trigger_all(),
+                Ok(Ok(WatchEvent::Ready(_) | WatchEvent::Reset(_))) => self.trigger_all(),
                 Ok(Err(error)) => return Err(error),
                 Err(_) if changes.is_empty() => return Ok(()),
                 Err(_) => {}

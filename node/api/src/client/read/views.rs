@@ -4,7 +4,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::publish_request::RequestState;
 
-use crate::client::public::{optional, path};
+use crate::client::public::{not_found_as_none, resource_path};
 use crate::client::query::Query;
 use crate::client::{Client, ClientError};
 use crate::draft::DraftView;
@@ -28,7 +28,7 @@ pub struct RequestFilter {
 }
 
 impl RequestFilter {
-    fn narrow(&self, query: Query) -> Query {
+    fn add_to_query(&self, query: Query) -> Query {
         let Self {
             namespace,
             state,
@@ -50,8 +50,12 @@ impl Client {
         namespace: &NamespacePath,
         paging: &Paging,
     ) -> Result<Page<EffectiveValueView>, ClientError> {
-        self.get(self.fresh().page(paging).behind(&path("effective", namespace)))
-            .await
+        self.get(
+            self.read_query()
+                .page(paging)
+                .into_path(&resource_path("effective", namespace)),
+        )
+        .await
     }
 
     /// One key as its namespace sees it; none when there is none (or it may not be seen).
@@ -61,7 +65,7 @@ impl Client {
         key: &ConfigKey,
     ) -> Result<Option<EffectiveValueView>, ClientError> {
         let path = format!("/api/v1/effective{}", key_path(namespace, key));
-        optional(self.get(self.fresh().behind(&path)).await)
+        not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 
     /// One page of the versions of a key, newest first, with or without `values`; none if there never was such a key (or it
@@ -74,8 +78,8 @@ impl Client {
         paging: &Paging,
     ) -> Result<Option<Page<VersionView>>, ClientError> {
         let path = format!("/api/v1/history{}", key_path(namespace, key));
-        let query = self.fresh().flag("values", values).page(paging);
-        optional(self.get(query.behind(&path)).await)
+        let query = self.read_query().flag("values", values).page(paging);
+        not_found_as_none(self.get(query.into_path(&path)).await)
     }
 
     /// What changed from one version of a key to another, 0 for no value; by default from the one before to the live one.
@@ -87,20 +91,24 @@ impl Client {
         (from, to): (Option<u64>, Option<u64>),
     ) -> Result<Option<VersionDiffView>, ClientError> {
         let path = format!("/api/v1/history{}", suffixed_path(namespace, key, DIFF));
-        let query = self.fresh().with("from", from).with("to", to);
-        optional(self.get(query.behind(&path)).await)
+        let query = self.read_query().with("from", from).with("to", to);
+        not_found_as_none(self.get(query.into_path(&path)).await)
     }
 
     /// One page of the drafts of a namespace.
     pub async fn drafts(&self, namespace: &NamespacePath, paging: &Paging) -> Result<Page<DraftView>, ClientError> {
-        self.get(self.fresh().page(paging).behind(&path("drafts", namespace)))
-            .await
+        self.get(
+            self.read_query()
+                .page(paging)
+                .into_path(&resource_path("drafts", namespace)),
+        )
+        .await
     }
 
     /// The draft of a key; none when there is none.
     pub async fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<DraftView>, ClientError> {
         let path = format!("/api/v1/drafts{}", key_path(namespace, key));
-        optional(self.get(self.fresh().behind(&path)).await)
+        not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 
     /// One page of publish requests, the last submitted first. A page may be empty and not be the last.
@@ -109,13 +117,13 @@ impl Client {
         filter: &RequestFilter,
         paging: &Paging,
     ) -> Result<Page<PublishRequestItem>, ClientError> {
-        let query = filter.narrow(self.fresh()).page(paging);
-        self.get(query.behind("/api/v1/publish-requests")).await
+        let query = filter.add_to_query(self.read_query()).page(paging);
+        self.get(query.into_path("/api/v1/publish-requests")).await
     }
 
     /// One publish request, with what a reviewer needs to know of it.
     pub async fn publish_request(&self, id: &RequestId) -> Result<Option<PublishRequestView>, ClientError> {
         let path = format!("/api/v1/publish-requests/{id}");
-        optional(self.get(self.fresh().behind(&path)).await)
+        not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 }

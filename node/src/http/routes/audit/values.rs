@@ -86,7 +86,7 @@ impl Lookup<'_, '_> {
             _ => (None, None),
         };
         Ok(AuditEventWithValues {
-            actor_type: ActorType::of(&event.actor.principal),
+            actor_type: ActorType::for_principal(&event.actor.principal),
             event,
             previous,
             new,

@@ -15,7 +15,7 @@ use crate::http::response::negotiate;
 
 /// Writes a tombstone, where the namespace does not require approval.
 pub async fn delete(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::behind(call.path(), PREFIX))?;
+    let target = target::key(target::strip_route_prefix(call.path(), PREFIX))?;
     let expected = negotiate::precondition(call.headers())?;
     let incoming = write::begin(app, call, body, Action::Publish, &target.namespace).await?;
     let warnings = write::warnings(app, call, &target, || Ok(None)).await?;

@@ -38,7 +38,7 @@ fn said(app: &App, KeyTarget { namespace, key }: &KeyTarget) -> Result<EntryMeta
 
 /// Changes the fields that the body names (RFC 7396); what clears `final` or a pin waits for others.
 pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Body>, Problem> {
-    let path = target::behind(call.path(), PREFIX);
+    let path = target::strip_route_prefix(call.path(), PREFIX);
     let target = target::suffixed_key(path, SUFFIX)?.ok_or_else(|| {
         let detail = "only a key's metadata can be patched: the path must end with :meta";
         Problem::new(ProblemType::InvalidPath, detail)
@@ -52,7 +52,7 @@ pub async fn describe(app: &App, call: &Call, body: Body) -> Result<Response<Bod
         app.caught_up().await?;
         let before = said(app, &target)?;
         let expected = Precondition::Digest(Digest::of_canonical(&before));
-        let described = changes.clone().over(before);
+        let described = changes.clone().apply_to(before);
         let command = Command::DescribeEntry(DescribeEntry {
             actor: incoming.actor.clone(),
             namespace: target.namespace.clone(),

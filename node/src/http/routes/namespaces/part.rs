@@ -70,7 +70,9 @@ pub(super) fn show(app: &App, part: Part, namespace: &ConfigNamespace) -> Result
         Part::Whole => {
             let lineage = lineage(&app.reader.state().namespaces(), &namespace.path);
             let cluster = app.reader.state().cluster();
-            reply::json(&NamespaceView::within(namespace, &lineage, now()).in_cluster(cluster.as_deref()))
+            reply::json(
+                &NamespaceView::with_effective_settings(namespace, &lineage, now()).in_cluster(cluster.as_deref()),
+            )
         }
         Part::Roles => reply::json(&RolesView {
             roles: governance.roles.clone(),

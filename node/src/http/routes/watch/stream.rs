@@ -221,7 +221,7 @@ impl EventStream {
 }
 
 fn next_beat() -> Instant {
-    Instant::now() + limits::HEARTBEAT.time()
+    Instant::now() + limits::HEARTBEAT.duration()
 }
 
 /// When to come back, and where the stream begins.

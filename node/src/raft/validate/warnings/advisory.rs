@@ -10,7 +10,7 @@ use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
 use confman_core::verdict::OverrideImpact;
 use confman_core::warning::Warning;
-use confman_formats::spring::Locks;
+use confman_formats::spring::FinalLocks;
 use confman_store::{ReadError, SnapshotView};
 
 use super::super::view_schemas::ViewSchemas;
@@ -173,7 +173,7 @@ impl Judge {
         for ancestor in effect.own().layers().skip(1).map(|layer| &layer.path) {
             let locks = self.locks(state, ancestor, state.final_keys(ancestor)?.iter())?;
             for (key, value) in edit.new_values().filter(|_| !locks.is_empty()) {
-                if locks.override_more_than(&Locks::default(), key, &self.opened(namespace, key, value)) {
+                if locks.locks_more_than(&FinalLocks::default(), key, &self.opened(namespace, key, value)) {
                     warnings.push(overridden_by_final(key, ancestor));
                 }
             }

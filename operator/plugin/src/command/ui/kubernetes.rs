@@ -35,7 +35,7 @@ pub(super) async fn write(backend: &Backend, request: &Request<Bytes>) -> Result
     let (status, view) = if path == REQUESTS {
         (StatusCode::CREATED, Box::pin(open(backend, &parse(request)?)).await?)
     } else if path.starts_with(ROLLBACK) {
-        let key = target::key(target::behind(path, ROLLBACK))?;
+        let key = target::key(target::strip_route_prefix(path, ROLLBACK))?;
         let RollbackBody { to_version, comment } = parse(request)?;
         let change = json!({"key": key.key, "operation": "Rollback", "toVersion": to_version});
         let body = json!({"namespace": key.namespace, "changes": [change], "reason": comment});

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use confman_api::client::{ClientError, CourierClient};
+use confman_api::client::{ClientError, OperatorClient};
 use confman_api::cluster::{MembershipBody, TransferBody};
 use confman_api::internal::MemberRole;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -97,9 +97,9 @@ fn accepted<T>(answer: Result<T, ClientError>, done: &mut Done) -> Option<T> {
 }
 
 /// Whether the leader does not know `node_id` now: it and the node were asked at once, and it may have joined in between.
-async fn is_stranger(node_id: &str, observed: &Observed, courier: &CourierClient) -> bool {
+async fn is_stranger(node_id: &str, observed: &Observed, courier: &OperatorClient) -> bool {
     let leader = Members::of(observed).and_then(|members| members.leader_url());
-    let Some(Ok(leader)) = leader.map(|url| courier.only(url)) else {
+    let Some(Ok(leader)) = leader.map(|url| courier.for_endpoint(url)) else {
         return false;
     };
     let is_known = |status: &confman_api::internal::NodeStatus| {

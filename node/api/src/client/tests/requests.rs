@@ -8,15 +8,15 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::RoleAssignments;
 use confman_core::proposal::Precondition;
 
-use super::{json, place, recorded, request, text};
+use super::{json, recording_client, sample_key, sample_request, text_value};
 use crate::client::{AuditOrder, AuditQuery, Client, ClientOptions, Credential, KeyFilter, NewValue};
 use crate::listing::Paging;
 use crate::reading::{Consistency, Representation, ViewRepresentation};
 
 #[tokio::test]
-async fn a_value_is_sent_as_what_it_is_and_under_what_must_be_there() {
-    let (client, sent) = recorded();
-    let (namespace, key) = place();
+async fn write_sends_media_type_and_precondition_headers() {
+    let (client, sent) = recording_client();
+    let (namespace, key) = sample_key();
     let digest = Digest::of(b"old");
     let tag = format!("\"{digest}\"");
     let binary = NewValue::Binary(b"\x01".to_vec());
@@ -30,7 +30,7 @@ async fn a_value_is_sent_as_what_it_is_and_under_what_must_be_there() {
             None,
         ),
         (
-            text(),
+            text_value(),
             Precondition::Digest(digest),
             (plain, "", "blue"),
             Some(("if-match", tag.as_str())),
@@ -66,9 +66,9 @@ async fn a_value_is_sent_as_what_it_is_and_under_what_must_be_there() {
 }
 
 #[tokio::test]
-async fn the_four_decisions_and_the_parts_of_a_namespace_are_told_apart() {
-    let (client, sent) = recorded();
-    let (namespace, (request, digest)) = (place().0, request());
+async fn decisions_and_namespace_parts_use_distinct_paths() {
+    let (client, sent) = recording_client();
+    let (namespace, (request, digest)) = (sample_key().0, sample_request());
     let path = || sent.recv().expect("it was sent").path;
     drop(client.publish(&request, digest, None).await);
     assert_eq!(path(), "/api/v1/publish-requests/pr-7/publish");
@@ -95,8 +95,8 @@ async fn the_four_decisions_and_the_parts_of_a_namespace_are_told_apart() {
 }
 
 #[tokio::test]
-async fn a_token_takes_the_place_of_the_key() {
-    let (client, sent) = recorded();
+async fn bearer_token_replaces_api_key() {
+    let (client, sent) = recording_client();
     drop(client.with_token("ey.J.x").whoami().await);
     let sent = sent.recv().expect("it was sent");
     assert_eq!(sent.header("authorization"), Some("bearer ey.j.x"));
@@ -104,8 +104,8 @@ async fn a_token_takes_the_place_of_the_key() {
 }
 
 #[tokio::test]
-async fn each_write_has_a_key_of_its_own_unless_it_is_given_one() {
-    let (client, sent) = recorded();
+async fn idempotency_key_is_unique_per_write_unless_set() {
+    let (client, sent) = recording_client();
     let given = client.with_idempotency_key(IdempotencyKey::parse("launch\"1").expect("a key"));
     let mut keys = Vec::new();
     for client in [&client, &client, &given, &given] {
@@ -118,8 +118,8 @@ async fn each_write_has_a_key_of_its_own_unless_it_is_given_one() {
 }
 
 #[tokio::test]
-async fn whoever_is_nobody_shows_nothing() {
-    let (client, sent) = recorded();
+async fn anonymous_client_sends_no_credentials() {
+    let (client, sent) = recording_client();
     let anonymous = Client::new(&ClientOptions {
         endpoints: vec![client.transport.first_endpoint()],
         credential: Credential::Anonymous,
@@ -132,15 +132,15 @@ async fn whoever_is_nobody_shows_nothing() {
 }
 
 #[tokio::test]
-async fn what_is_asked_of_a_read_is_in_its_query() {
-    let (client, sent) = recorded();
-    let (namespace, key) = place();
+async fn read_options_appear_in_query_string() {
+    let (client, sent) = recording_client();
+    let (namespace, key) = sample_key();
     let path = || sent.recv().expect("it was sent").path;
     let fresh = client.with_consistency(Consistency::AtLeast(7));
     let fresh = fresh.with_max_age(Duration::from_secs(2));
     drop(fresh.value(&namespace, &key).await);
-    let asked = "consistency=index%3D7&maxAge=2000ms";
-    assert_eq!(path(), format!("/api/v1/config/teams/a/colour?{asked}"));
+    let query = "consistency=index%3D7&maxAge=2000ms";
+    assert_eq!(path(), format!("/api/v1/config/teams/a/colour?{query}"));
     drop(fresh.whoami().await);
     assert_eq!(path(), "/api/v1/whoami");
     let filter = KeyFilter {
@@ -172,10 +172,10 @@ async fn what_is_asked_of_a_read_is_in_its_query() {
 }
 
 #[tokio::test]
-async fn another_form_is_asked_for_by_its_media_type() {
-    let (client, sent) = recorded();
-    let (namespace, key) = place();
-    drop(client.represented_value(&namespace, &key, Representation::Octets).await);
+async fn representation_is_requested_with_accept_header() {
+    let (client, sent) = recording_client();
+    let (namespace, key) = sample_key();
+    drop(client.formatted_value(&namespace, &key, Representation::Octets).await);
     let octets = sent.recv().expect("it was sent");
     assert_eq!(octets.path, "/api/v1/config/teams/a/colour");
     assert_eq!(octets.header("accept"), Some("application/octet-stream"));

@@ -16,10 +16,10 @@ use confman_core::stamp::{KeyRetirementStatement, Signed, StampKeyStatement, Sta
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::{place, request, settings};
-use crate::client::CourierClient;
+use super::{sample_key, sample_request, settings};
+use crate::client::OperatorClient;
 use crate::cluster::{MembershipBody, TransferBody};
-use crate::internal::Initialise;
+use crate::internal::InitialiseRequest;
 use crate::projection::{ProjectionFormat, ProjectionQuery};
 use crate::routes::RouteId;
 
@@ -30,52 +30,52 @@ const STAMPS: &str = include_str!("../../../testdata/stamp-vectors.json");
     clippy::wildcard_enum_match_arm,
     reason = "the test fails for a route that has no arm"
 )]
-pub(super) async fn call(courier: &CourierClient, id: RouteId) -> bool {
+pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
     match id {
-        RouteId::InternalStatus => drop(courier.status().await),
-        RouteId::Initialise => drop(courier.initialise(&initialise()).await),
+        RouteId::InternalStatus => drop(client.status().await),
+        RouteId::Initialise => drop(client.initialise(&initialise()).await),
         RouteId::ChangeMembers => {
             let add = Some("confman-3.confman:8445".to_owned());
-            drop(courier.change_membership(&MembershipBody { add, remove: None }).await);
+            drop(client.change_membership(&MembershipBody { add, remove: None }).await);
         }
-        RouteId::MoveLeader => drop(courier.transfer_leader(&TransferBody { to: None }).await),
-        RouteId::BeginBackup => drop(courier.begin_backup().await),
-        RouteId::RegisterStampKey => drop(courier.register_stamp_key(&RegisterStampKey { key: signed() }).await),
-        RouteId::RetireStampKey => drop(courier.retire_stamp_key(&retirement()).await),
-        RouteId::StampKeys => drop(courier.stamp_keys().await),
-        RouteId::DeclareNamespace => drop(courier.declare_namespace(&declaration()).await),
-        RouteId::Namespaces => drop(courier.namespaces().await),
-        RouteId::GovernCluster => drop(courier.govern(&governance()).await),
-        RouteId::ClusterStanding => drop(courier.cluster_standing().await),
-        RouteId::NamespaceStanding => drop(courier.standing(&place().0).await),
+        RouteId::MoveLeader => drop(client.transfer_leader(&TransferBody { to: None }).await),
+        RouteId::BeginBackup => drop(client.begin_backup().await),
+        RouteId::RegisterStampKey => drop(client.register_stamp_key(&RegisterStampKey { key: signed() }).await),
+        RouteId::RetireStampKey => drop(client.retire_stamp_key(&retirement()).await),
+        RouteId::StampKeys => drop(client.stamp_keys().await),
+        RouteId::DeclareNamespace => drop(client.declare_namespace(&declaration()).await),
+        RouteId::Namespaces => drop(client.namespaces().await),
+        RouteId::GovernCluster => drop(client.set_governance(&governance()).await),
+        RouteId::ClusterStanding => drop(client.governance_status().await),
+        RouteId::NamespaceStanding => drop(client.namespace_status(&sample_key().0).await),
         RouteId::CompareValues => {
-            let (namespace, expected) = (place().0, std::collections::BTreeMap::new());
+            let (namespace, expected) = (sample_key().0, std::collections::BTreeMap::new());
             drop(
-                courier
+                client
                     .compare(&crate::projection::CompareValues { namespace, expected })
                     .await,
             );
         }
         RouteId::Projection => {
             let query = ProjectionQuery {
-                namespace: place().0,
+                namespace: sample_key().0,
                 format: ProjectionFormat::Json,
                 effective: true,
             };
-            drop(courier.projection(&query).await);
+            drop(client.projection(&query).await);
         }
-        RouteId::Publications => drop(courier.publications(&place().0, true, 0, 9).await),
-        RouteId::Follow => drop(courier.watch(None).next().await),
+        RouteId::Publications => drop(client.publications(&sample_key().0, true, 0, 9).await),
+        RouteId::Follow => drop(client.watch(None).next().await),
         RouteId::ReleaseNamespace => {
-            let (path, claim) = (place().0, claim());
-            drop(courier.release_namespace(&ReleaseNamespace { path, claim }).await);
+            let (path, claim) = (sample_key().0, claim());
+            drop(client.release_namespace(&ReleaseNamespace { path, claim }).await);
         }
-        RouteId::SubmitRequest => drop(courier.submit(&submission()).await),
-        RouteId::PublishRequests => drop(courier.publish_requests(RequestState::PendingReview).await),
-        RouteId::PublishRequest => drop(courier.publish_request(&request().0).await),
+        RouteId::SubmitRequest => drop(client.submit(&submission()).await),
+        RouteId::PublishRequests => drop(client.publish_requests(RequestState::PendingReview).await),
+        RouteId::PublishRequest => drop(client.publish_request(&sample_request().0).await),
         RouteId::ActOnRequest => {
-            let (request_id, cause) = (request().0, WithdrawCause::ObjectDeleted);
-            drop(courier.withdraw(&WithdrawRequest { request_id, cause }).await);
+            let (request_id, cause) = (sample_request().0, WithdrawCause::ObjectDeleted);
+            drop(client.withdraw(&WithdrawRequest { request_id, cause }).await);
         }
         _ => return false,
     }
@@ -91,22 +91,22 @@ fn signed<S: Statement + DeserializeOwned>() -> Signed<S> {
 }
 
 fn retirement() -> RetireStampKey {
-    let voucher: Signed<StampKeyStatement> = signed();
+    let stamp: Signed<StampKeyStatement> = signed();
     let statement = KeyRetirementStatement {
-        cluster_id: voucher.statement.cluster_id,
-        key_id: voucher.statement.key.key_id,
+        cluster_id: stamp.statement.cluster_id,
+        key_id: stamp.statement.key.key_id,
     };
     let order = Signed {
         statement,
-        key_id: voucher.key_id,
-        signature: voucher.signature,
+        key_id: stamp.key_id,
+        signature: stamp.signature,
     };
     RetireStampKey { order }
 }
 
-fn initialise() -> Initialise {
+fn initialise() -> InitialiseRequest {
     let stamp: Signed<StampKeyStatement> = signed();
-    Initialise {
+    InitialiseRequest {
         token: "once".to_owned(),
         cluster_id: ClusterId::parse("7f1d1f7e-0000-4000-8000-000000000001").expect("an id"),
         kubernetes_namespace: "confman".to_owned(),
@@ -143,7 +143,7 @@ fn claim() -> Claim {
 fn declaration() -> DeclareNamespace {
     DeclareNamespace {
         claim: claim(),
-        path: place().0,
+        path: sample_key().0,
         settings: settings(),
         governance: signed(),
     }
@@ -152,7 +152,7 @@ fn declaration() -> DeclareNamespace {
 fn submission() -> SubmitRequest {
     let spec = RequestSpec {
         namespace_ref: "payments".to_owned(),
-        key: place().1,
+        key: sample_key().1,
         operation: Operation::Delete,
         value: None,
         expected_version: None,
@@ -165,7 +165,7 @@ fn submission() -> SubmitRequest {
         expected_revision: None,
     };
     SubmitRequest {
-        request_id: request().0,
+        request_id: sample_request().0,
         spec,
         requester: signed(),
         verdict: None,

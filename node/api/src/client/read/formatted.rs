@@ -5,18 +5,18 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use reqwest::header::{CONTENT_TYPE, ETAG};
 
 use super::value_path;
-use crate::client::public::{header, optional, path};
-use crate::client::transport::{Effect, read_bytes, read_text};
+use crate::client::public::{not_found_as_none, required_header, resource_path};
+use crate::client::transport::{RequestKind, read_bytes, read_text};
 use crate::client::{Client, ClientError};
 use crate::reading::{Representation, ViewRepresentation};
 use crate::target::key_path;
 
 /// Header with the number of the version.
-const VERSION: &str = "confman-version";
+const VERSION_HEADER: &str = "confman-version";
 
 /// A value as it was asked for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Represented {
+pub struct FormattedValue {
     /// Media type, with its parameters.
     pub media_type: String,
     /// All of the answer.
@@ -30,23 +30,23 @@ pub struct Represented {
 impl Client {
     /// The live value of a key in one of its forms; none when there is none (or it may not be seen). Bytes have no form as
     /// text: that is refused with 406.
-    pub async fn represented_value(
+    pub async fn formatted_value(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         form: Representation,
-    ) -> Result<Option<Represented>, ClientError> {
-        self.represented(value_path(namespace, key), form).await
+    ) -> Result<Option<FormattedValue>, ClientError> {
+        self.get_formatted(value_path(namespace, key), form).await
     }
 
     /// Likewise, as the namespace sees it.
-    pub async fn represented_effective_value(
+    pub async fn formatted_effective_value(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         form: Representation,
-    ) -> Result<Option<Represented>, ClientError> {
-        self.represented(format!("/api/v1/effective{}", key_path(namespace, key)), form)
+    ) -> Result<Option<FormattedValue>, ClientError> {
+        self.get_formatted(format!("/api/v1/effective{}", key_path(namespace, key)), form)
             .await
     }
 
@@ -57,24 +57,24 @@ impl Client {
         namespace: &NamespacePath,
         form: ViewRepresentation,
     ) -> Result<String, ClientError> {
-        let mut call = self.call(self.fresh().behind(&path("effective", namespace)));
-        call.headers.push(("accept", form.media_type().to_owned()));
-        read_text(self.transport.send(&call).await?, Effect::Read).await
+        let mut request = self.read_request(self.read_query().into_path(&resource_path("effective", namespace)));
+        request.headers.push(("accept", form.media_type().to_owned()));
+        read_text(self.transport.send(&request).await?, RequestKind::Read).await
     }
 
-    async fn represented(&self, path: String, form: Representation) -> Result<Option<Represented>, ClientError> {
-        let mut call = self.call(self.fresh().behind(&path));
-        call.headers.push(("accept", form.media_type().to_owned()));
-        let Some(response) = optional(self.transport.send(&call).await)? else {
+    async fn get_formatted(&self, path: String, form: Representation) -> Result<Option<FormattedValue>, ClientError> {
+        let mut request = self.read_request(self.read_query().into_path(&path));
+        request.headers.push(("accept", form.media_type().to_owned()));
+        let Some(response) = not_found_as_none(self.transport.send(&request).await)? else {
             return Ok(None);
         };
-        let media_type = header(&response, CONTENT_TYPE.as_str(), |text| Some(text.to_owned()))?;
-        let version = header(&response, VERSION, |number| number.parse().ok())?;
+        let media_type = required_header(&response, CONTENT_TYPE.as_str(), |text| Some(text.to_owned()))?;
+        let version = required_header(&response, VERSION_HEADER, |number| number.parse().ok())?;
         let unquoted = |tag: &str| Digest::parse(tag.strip_prefix('"')?.strip_suffix('"')?).ok();
-        let digest = header(&response, ETAG.as_str(), unquoted)?;
-        Ok(Some(Represented {
+        let digest = required_header(&response, ETAG.as_str(), unquoted)?;
+        Ok(Some(FormattedValue {
             media_type,
-            bytes: read_bytes(response, Effect::Read).await?,
+            bytes: read_bytes(response, RequestKind::Read).await?,
             version,
             digest,
         }))

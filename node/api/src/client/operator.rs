@@ -9,21 +9,21 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
-use super::transport::{Call, Effect, Transport, read_json, tls_config};
+use super::transport::{ClientRequest, RequestKind, Transport, read_json, tls_config};
 use super::{BuildError, ClientError};
 use crate::cluster::{LeaderView, MembershipBody, MembershipView, TransferBody};
 use crate::internal::{
-    ClusterStanding, ConfigNamespace, DeclareNamespace, GovernCluster, Initialise, Items, NodeStatus,
-    PublishRequestView, Recorded, RegisterStampKey, ReleaseNamespace, RequestPage, RequestReference, RequestState,
-    RetireStampKey, ReviewRequest, StampKey, SubmitRequest, WithdrawRequest,
+    ClusterGovernanceStatus, CommandResponse, ConfigNamespace, DeclareNamespace, GovernCluster, InitialiseRequest,
+    Items, NodeStatus, PublishRequestView, RegisterStampKey, ReleaseNamespace, RequestPage, RequestReference,
+    RequestState, RetireStampKey, ReviewRequest, StampKey, SubmitRequest, WithdrawRequest,
 };
 
 /// Names on a page; each is under a kilobyte.
-const REFERENCES: usize = 1000;
+const REFERENCE_PAGE_SIZE: usize = 1000;
 
 /// What a courier needs to reach a cluster.
 #[derive(Clone)]
-pub struct CourierOptions {
+pub struct OperatorClientOptions {
     /// `https://host:8444` of every node, in ordinal order.
     pub endpoints: Vec<String>,
     /// CA of the cluster, PEM.
@@ -38,13 +38,13 @@ pub struct CourierOptions {
 
 /// A client for the courier's routes; cheap to clone, keeps its connections.
 #[derive(Clone, Debug)]
-pub struct CourierClient {
+pub struct OperatorClient {
     transport: Transport,
 }
 
-impl CourierClient {
+impl OperatorClient {
     /// A client with its own connections; nothing is sent yet.
-    pub fn new(options: &CourierOptions) -> Result<Self, BuildError> {
+    pub fn new(options: &OperatorClientOptions) -> Result<Self, BuildError> {
         let identity = (options.certificate_pem.as_slice(), options.key_pem.as_slice());
         let tls = tls_config(Some(&options.ca_pem), Some(identity))?;
         Ok(Self {
@@ -54,30 +54,30 @@ impl CourierClient {
 
     /// Over connections that a test has made.
     #[cfg(test)]
-    pub(super) fn over(transport: Transport) -> Self {
+    pub(super) fn from_transport(transport: Transport) -> Self {
         Self { transport }
     }
 
     /// The same identity and connections for one endpoint only, for calls that mean that node.
-    pub fn only(&self, endpoint: &str) -> Result<Self, BuildError> {
+    pub fn for_endpoint(&self, endpoint: &str) -> Result<Self, BuildError> {
         Ok(Self {
-            transport: self.transport.only(endpoint)?,
+            transport: self.transport.for_endpoint(endpoint)?,
         })
     }
 
-    /// How the node behind the first endpoint that answers sees the cluster; see [`Self::only`] for one node.
+    /// How the node behind the first endpoint that answers sees the cluster; see [`Self::for_endpoint`] for one node.
     pub async fn status(&self) -> Result<NodeStatus, ClientError> {
         self.get("/internal/v1/status").await
     }
 
     /// Bootstraps the cluster through the first endpoint and no other. Repeating it is harmless.
-    pub async fn initialise(&self, body: &Initialise) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn initialise(&self, body: &InitialiseRequest) -> Result<CommandResponse<Outcome>, ClientError> {
         let first = self.transport.first_endpoint();
-        let only = self
+        let transport = self
             .transport
-            .only(&first)
+            .for_endpoint(&first)
             .map_err(|error| ClientError::Unreachable(error.to_string()))?;
-        Self { transport: only }
+        Self { transport }
             .write(Method::POST, "/internal/v1/initialise", body)
             .await
     }
@@ -99,12 +99,12 @@ impl CourierClient {
     }
 
     /// Adds a stamp key that a current one has signed.
-    pub async fn register_stamp_key(&self, body: &RegisterStampKey) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn register_stamp_key(&self, body: &RegisterStampKey) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/stamp-keys", body).await
     }
 
     /// Ends a stamp key on the order of a current one.
-    pub async fn retire_stamp_key(&self, body: &RetireStampKey) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn retire_stamp_key(&self, body: &RetireStampKey) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/stamp-keys:retire", body).await
     }
 
@@ -114,17 +114,17 @@ impl CourierClient {
     }
 
     /// Changes what governs the cluster as a whole.
-    pub async fn govern(&self, body: &GovernCluster) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn set_governance(&self, body: &GovernCluster) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::PUT, "/internal/v1/governance", body).await
     }
 
     /// What governs the cluster as a whole, linearizable.
-    pub async fn cluster_standing(&self) -> Result<ClusterStanding, ClientError> {
+    pub async fn governance_status(&self) -> Result<ClusterGovernanceStatus, ClientError> {
         self.get("/internal/v1/governance").await
     }
 
     /// Creates or updates a namespace.
-    pub async fn declare_namespace(&self, body: &DeclareNamespace) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn declare_namespace(&self, body: &DeclareNamespace) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::PUT, "/internal/v1/namespaces", body).await
     }
 
@@ -145,12 +145,12 @@ impl CourierClient {
     }
 
     /// Frees the claim of a deleted object.
-    pub async fn release_namespace(&self, body: &ReleaseNamespace) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn release_namespace(&self, body: &ReleaseNamespace) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/namespaces:release", body).await
     }
 
     /// Opens a publish request; idempotent by its id.
-    pub async fn submit(&self, body: &SubmitRequest) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn submit(&self, body: &SubmitRequest) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/publish-requests", body).await
     }
 
@@ -165,7 +165,7 @@ impl CourierClient {
 
     /// The names of every publish request in `state`, page by page, each page linearizable.
     pub async fn publish_requests(&self, state: RequestState) -> Result<Vec<RequestReference>, ClientError> {
-        let first = format!("/internal/v1/publish-requests?state={state}&limit={REFERENCES}");
+        let first = format!("/internal/v1/publish-requests?state={state}&limit={REFERENCE_PAGE_SIZE}");
         let mut path = first.clone();
         let mut found = Vec::new();
         loop {
@@ -179,13 +179,13 @@ impl CourierClient {
     }
 
     /// Relays a stamped approval or rejection.
-    pub async fn review(&self, body: &ReviewRequest) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn review(&self, body: &ReviewRequest) -> Result<CommandResponse<Outcome>, ClientError> {
         let path = format!("/internal/v1/publish-requests/{}:review", body.request_id);
         self.write(Method::POST, path, body).await
     }
 
     /// Ends a pending request: taken back by its requester, or its object is gone.
-    pub async fn withdraw(&self, body: &WithdrawRequest) -> Result<Recorded<Outcome>, ClientError> {
+    pub async fn withdraw(&self, body: &WithdrawRequest) -> Result<CommandResponse<Outcome>, ClientError> {
         let path = format!("/internal/v1/publish-requests/{}:withdraw", body.request_id);
         self.write(Method::POST, path, body).await
     }
@@ -196,8 +196,8 @@ impl CourierClient {
     }
 
     pub(super) async fn get<T: DeserializeOwned>(&self, path: impl Into<String>) -> Result<T, ClientError> {
-        let response = self.transport.send(&Call::read(path)).await?;
-        read_json(response, Effect::Read).await
+        let response = self.transport.send(&ClientRequest::read(path)).await?;
+        read_json(response, RequestKind::Read).await
     }
 
     async fn list<T: DeserializeOwned>(&self, path: impl Into<String>) -> Result<Vec<T>, ClientError> {
@@ -212,12 +212,12 @@ impl CourierClient {
         body: &B,
     ) -> Result<T, ClientError> {
         let bytes = serde_json::to_vec(body).expect("commands serialise to memory");
-        let mut call = Call::write(method, path, bytes);
+        let mut request = ClientRequest::write(method, path, bytes);
         let (trace_id, span_id) = (Uuid::new_v4().simple(), Uuid::new_v4().as_u64_pair().1);
         let parent = format!("00-{trace_id}-{span_id:016x}-01");
-        call.headers.push(("traceparent", parent));
-        tracing::info!(%trace_id, method = %call.method, path = call.path, "asking a cluster to write");
-        let response = self.transport.send(&call).await?;
-        read_json(response, Effect::Write).await
+        request.headers.push(("traceparent", parent));
+        tracing::info!(%trace_id, method = %request.method, path = request.path, "asking a cluster to write");
+        let response = self.transport.send(&request).await?;
+        read_json(response, RequestKind::Write).await
     }
 }

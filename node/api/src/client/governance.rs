@@ -8,8 +8,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
-use super::public::optional;
-use super::{Client, ClientError, Governed};
+use super::public::not_found_as_none;
+use super::{Client, ClientError, GovernedResult};
 use crate::listing::{Page, Paging};
 use crate::namespaces::{
     CreateNamespaceBody, NamespaceView, NamespaceWrittenView, RolesView, SchemaBindingView, WorkflowView,
@@ -18,26 +18,27 @@ use crate::schema::{SchemaReport, SchemaView, SchemaWrittenView};
 use crate::webhook::WebhooksView;
 
 /// Everything of a namespace, as parts are named.
-const WHOLE: &str = "settings";
+const ALL_SETTINGS: &str = "settings";
 
 impl Client {
     /// One page of the namespaces that the client may read.
     pub async fn namespaces(&self, paging: &Paging) -> Result<Page<NamespaceView>, ClientError> {
-        self.get(self.fresh().page(paging).behind("/api/v1/namespaces")).await
+        self.get(self.read_query().page(paging).into_path("/api/v1/namespaces"))
+            .await
     }
 
     /// Creates a namespace.
     pub async fn create_namespace(
         &self,
         body: &CreateNamespaceBody,
-    ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
-        let call = self.write_json(Method::POST, "/api/v1/namespaces".to_owned(), body)?;
-        self.govern(&call).await
+    ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
+        let request = self.json_request(Method::POST, "/api/v1/namespaces".to_owned(), body)?;
+        self.send_governed(&request).await
     }
 
     /// A namespace; none when there is none (or it may not be seen).
     pub async fn namespace(&self, namespace: &NamespacePath) -> Result<Option<NamespaceView>, ClientError> {
-        self.part(namespace, WHOLE).await
+        self.get_part(namespace, ALL_SETTINGS).await
     }
 
     /// Creates or replaces a namespace; what loosens it waits for others. `expected`: its revision, 0 for none.
@@ -46,19 +47,22 @@ impl Client {
         namespace: &NamespacePath,
         settings: &NamespaceSettings,
         expected: Option<u64>,
-    ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
-        self.set_part(namespace, WHOLE, settings, expected).await
+    ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
+        self.set_part(namespace, ALL_SETTINGS, settings, expected).await
     }
 
     /// Deletes an empty namespace. `expected`: its revision.
     pub async fn delete_namespace(&self, namespace: &NamespacePath, expected: Option<u64>) -> Result<(), ClientError> {
-        let call = self.write(Method::DELETE, part_path(namespace, WHOLE));
-        self.transport.send(&call.expecting_revision(expected)).await.map(drop)
+        let request = self.write_request(Method::DELETE, part_path(namespace, ALL_SETTINGS));
+        self.transport
+            .send(&request.with_expected_revision(expected))
+            .await
+            .map(drop)
     }
 
     /// The role assignments of a namespace.
     pub async fn roles(&self, namespace: &NamespacePath) -> Result<Option<RoleAssignments>, ClientError> {
-        let part = self.part::<RolesView>(namespace, "roles").await?;
+        let part = self.get_part::<RolesView>(namespace, "roles").await?;
         Ok(part.map(|part| part.roles))
     }
 
@@ -68,13 +72,13 @@ impl Client {
         namespace: &NamespacePath,
         roles: RoleAssignments,
         expected: Option<u64>,
-    ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
+    ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
         self.set_part(namespace, "roles", &RolesView { roles }, expected).await
     }
 
     /// The workflow of a namespace: a namespace without one of its own has none in it.
     pub async fn workflow(&self, namespace: &NamespacePath) -> Result<Option<WorkflowView>, ClientError> {
-        self.part(namespace, "workflow").await
+        self.get_part(namespace, "workflow").await
     }
 
     /// Replaces it; what loosens it waits for others.
@@ -83,14 +87,14 @@ impl Client {
         namespace: &NamespacePath,
         workflow: Option<Workflow>,
         expected: Option<u64>,
-    ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
+    ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
         self.set_part(namespace, "workflow", &WorkflowView { workflow }, expected)
             .await
     }
 
     /// The schema that a namespace binds: a namespace that binds none has none in it.
     pub async fn schema_binding(&self, namespace: &NamespacePath) -> Result<Option<SchemaBindingView>, ClientError> {
-        self.part(namespace, "schema").await
+        self.get_part(namespace, "schema").await
     }
 
     /// Replaces it; what loosens it waits for others.
@@ -99,7 +103,7 @@ impl Client {
         namespace: &NamespacePath,
         schema: Option<SchemaBinding>,
         expected: Option<u64>,
-    ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
+    ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
         self.set_part(namespace, "schema", &SchemaBindingView { schema }, expected)
             .await
     }
@@ -111,13 +115,13 @@ impl Client {
         schema: Option<SchemaBinding>,
     ) -> Result<SchemaReport, ClientError> {
         let path = part_path(namespace, "schema") + "?dryRun=true";
-        let call = self.write_json(Method::PUT, path, &SchemaBindingView { schema })?;
-        self.change(&call).await
+        let request = self.json_request(Method::PUT, path, &SchemaBindingView { schema })?;
+        self.send_write(&request).await
     }
 
     /// The webhooks of a namespace and how they do.
     pub async fn webhooks(&self, namespace: &NamespacePath) -> Result<Option<WebhooksView>, ClientError> {
-        self.part(namespace, "webhooks").await
+        self.get_part(namespace, "webhooks").await
     }
 
     /// Replaces them; what loosens them waits for others. `expected`: the revision of the namespace, here and below.
@@ -126,7 +130,7 @@ impl Client {
         namespace: &NamespacePath,
         webhooks: Vec<WebhookTarget>,
         expected: Option<u64>,
-    ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
+    ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
         let status = Vec::new();
         self.set_part(namespace, "webhooks", &WebhooksView { webhooks, status }, expected)
             .await
@@ -134,8 +138,8 @@ impl Client {
 
     /// A revision of a schema, the last one by default; none when there is none (or it may not be seen).
     pub async fn schema(&self, path: &NamespacePath, revision: Option<u64>) -> Result<Option<SchemaView>, ClientError> {
-        let query = self.fresh().with("revision", revision);
-        optional(self.get(query.behind(&format!("/api/v1/schemas{path}"))).await)
+        let query = self.read_query().with("revision", revision);
+        not_found_as_none(self.get(query.into_path(&format!("/api/v1/schemas{path}"))).await)
     }
 
     /// Stores the next revision of a schema. `expected`: the last revision, 0 for none.
@@ -145,16 +149,16 @@ impl Client {
         schema: &RawValue,
         expected: Option<u64>,
     ) -> Result<SchemaWrittenView, ClientError> {
-        let call = self.write_json(Method::PUT, format!("/api/v1/schemas{path}"), &schema)?;
-        self.change(&call.expecting_revision(expected)).await
+        let request = self.json_request(Method::PUT, format!("/api/v1/schemas{path}"), &schema)?;
+        self.send_write(&request.with_expected_revision(expected)).await
     }
 
-    async fn part<T: DeserializeOwned>(
+    async fn get_part<T: DeserializeOwned>(
         &self,
         namespace: &NamespacePath,
         name: &'static str,
     ) -> Result<Option<T>, ClientError> {
-        optional(self.get(self.fresh().behind(&part_path(namespace, name))).await)
+        not_found_as_none(self.get(self.read_query().into_path(&part_path(namespace, name))).await)
     }
 
     async fn set_part(
@@ -163,9 +167,9 @@ impl Client {
         name: &'static str,
         part: &impl Serialize,
         expected: Option<u64>,
-    ) -> Result<Governed<NamespaceWrittenView>, ClientError> {
-        let call = self.write_json(Method::PUT, part_path(namespace, name), part)?;
-        self.govern(&call.expecting_revision(expected)).await
+    ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
+        let request = self.json_request(Method::PUT, part_path(namespace, name), part)?;
+        self.send_governed(&request.with_expected_revision(expected)).await
     }
 }
 
