@@ -18,7 +18,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::principal::Principal;
 use confman_core::schema::KeyRules;
 use confman_core::value::ConfigValue;
-use confman_schema::Holding;
+use confman_schema::SchemaSet;
 use confman_store::{SnapshotView, StoreStats};
 use tokio::sync::Semaphore;
 
@@ -150,15 +150,15 @@ impl App {
     }
 
     /// The schemas of a namespace that exists, if they deprecate some key. One that cannot be read keeps nobody from a value.
-    pub(crate) fn deprecating(&self, namespace: &NamespacePath) -> Holding {
+    pub(crate) fn deprecating(&self, namespace: &NamespacePath) -> SchemaSet {
         self.judge.deprecating(namespace).unwrap_or_else(|error| {
             tracing::error!(%error, "it is not known which keys are deprecated");
-            Holding::default()
+            SchemaSet::default()
         })
     }
 
     /// Every schema that holds in a namespace now.
-    pub(crate) fn schemas(&self, namespace: &NamespacePath) -> Result<Holding, Problem> {
+    pub(crate) fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
         self.judge.schemas(namespace).map_err(|error| {
             tracing::error!(error = with_causes(&error), "the schemas of a namespace cannot be read");
             Problem::new(

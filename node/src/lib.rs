@@ -10,6 +10,9 @@
     reason = "a problem ends its request; boxing it would cost every handler more than the copy costs"
 )]
 
+#[doc(hidden)]
+#[rustfmt::skip]
+mod compat;
 pub mod auth;
 pub mod budget;
 mod changes;

@@ -25,9 +25,10 @@ pub mod upgrade;
 pub mod validate;
 pub mod wire;
 
+pub use crate::compat::raft::*;
 #[doc(hidden)]
 pub use confman_replication::settings;
-pub use confman_replication::settings::{Pace, SettingsError, config};
+pub use confman_replication::settings::{RaftTiming, SettingsError, config};
 use confman_store::{StateMachine, TypeConfig};
 
 /// Generated clients and servers of the peers' service.

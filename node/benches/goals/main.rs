@@ -16,7 +16,7 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::value::ConfigValue;
 use confman_node::auth::access::{Namespaces, may};
 use confman_node::auth::known::Known;
-use confman_schema::{Held, Holding, NamespaceObject, SchemaCache};
+use confman_schema::{NamespaceObject, SchemaCache, SchemaSet, SchemaValue};
 use confman_testing::builders::stored_namespace;
 use serde_json::{Map, Value, json};
 
@@ -50,8 +50,8 @@ fn validation() {
     let before = NamespaceObject::default();
     let judge = || {
         let schema = cache.get(digest, &schema).expect("the schema is accepted");
-        let after = before.after(&key, Some(Held::of(black_box(&value))));
-        Holding::new(vec![schema]).judge(&before, &after, &key)
+        let after = before.with_change(&key, Some(SchemaValue::from_value(black_box(&value))));
+        SchemaSet::new(vec![schema]).validate_change(&before, &after, &key)
     };
     assert!(judge().is_empty(), "the value satisfies the schema");
     let (lines, bytes) = (schema.lines().count(), text.len());

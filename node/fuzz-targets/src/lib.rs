@@ -16,7 +16,7 @@ use confman_core::value::{ConfigValue, canonical_json_text};
 use confman_core::webhook::WebhookUrl;
 use confman_formats::options::{Credentials, Duplicates, Numbers, Options};
 use confman_formats::{Format, Source, import};
-use confman_schema::{CompiledSchema, Held, Holding, NamespaceObject};
+use confman_schema::{CompiledSchema, NamespaceObject, SchemaSet, SchemaValue};
 
 /// A target: its name and its body.
 pub type Target = (&'static str, fn(&[u8]));
@@ -53,13 +53,13 @@ pub fn path(bytes: &[u8]) {
         assert_eq!(key.as_str(), text);
         assert!(!text.contains('/') && text.len() <= ConfigKey::MAX_BYTES);
     }
-    if let Ok(found) = target::key(text) {
-        let path = target::key_path(&found.namespace, &found.key);
-        assert_eq!(target::key(&path), Ok(found));
+    if let Ok(parsed) = target::key(text) {
+        let path = target::key_path(&parsed.namespace, &parsed.key);
+        assert_eq!(target::key(&path), Ok(parsed));
     }
-    let named = target::namespace(target::strip_route_prefix(text, "/api/v1/config"));
-    let refused = named.err().or(target::request_id(text).err());
-    assert!(refused.is_none_or(|problem| problem.field.is_some() && problem.limit.is_some()));
+    let namespace = target::namespace(target::strip_route_prefix(text, "/api/v1/config"));
+    let error = namespace.err().or(target::request_id(text).err());
+    assert!(error.is_none_or(|problem| problem.field.is_some() && problem.limit.is_some()));
 }
 
 /// A value that is accepted has one canonical form, which is accepted again as the same value, and a form in YAML.
@@ -73,8 +73,8 @@ pub fn body(bytes: &[u8]) {
     assert_eq!(Json::parse(&canonical).map(|json| json.text), Some(canonical.as_str()));
     assert!(yaml::from_json(&canonical).is_some());
     if let Ok(value) = ConfigValue::from_json_text(text) {
-        let again = ConfigValue::from_json_text(&value.to_json_text());
-        assert_eq!(again.as_ref(), Ok(&value));
+        let reparsed = ConfigValue::from_json_text(&value.to_json_text());
+        assert_eq!(reparsed.as_ref(), Ok(&value));
         let stored = ConfigValue::from_stored(value.value_type(), value.canonical_bytes().to_vec());
         assert_eq!(stored.map(|stored| stored.digest()), Ok(value.digest()));
     }
@@ -121,22 +121,23 @@ pub fn diff(bytes: &[u8]) {
     let (before, after) = bytes.split_at(split);
     let value = |bytes: &[u8]| ConfigValue::from_json_text(text(bytes)).ok();
     let (before, after) = (value(before), value(after.get(1..).unwrap_or_default()));
-    let found = diff::diff(before.as_ref(), after.as_ref(), false);
-    assert_eq!(found.entries.is_empty(), before == after);
-    assert!(found.entries.len() <= MAX_ENTRIES);
-    let pointers = found.entries.iter().map(|entry| entry.pointer.len());
+    let unmasked = diff::diff(before.as_ref(), after.as_ref(), false);
+    assert_eq!(unmasked.entries.is_empty(), before == after);
+    assert!(unmasked.entries.len() <= MAX_ENTRIES);
+    let pointers = unmasked.entries.iter().map(|entry| entry.pointer.len());
     assert!(pointers.sum::<usize>() <= MAX_POINTER_BYTES);
     let masked = diff::diff(before.as_ref(), after.as_ref(), true);
-    let silent = |entry: &diff::DiffEntry| entry.pointer.is_empty() && entry.before.is_none() && entry.after.is_none();
-    assert!(masked.entries.len() <= 1 && masked.entries.iter().all(silent));
+    let is_redacted =
+        |entry: &diff::DiffEntry| entry.pointer.is_empty() && entry.before.is_none() && entry.after.is_none();
+    assert!(masked.entries.len() <= 1 && masked.entries.iter().all(is_redacted));
 }
 
 /// A cursor names a place only to the query it is bound to.
 pub fn cursor(bytes: &[u8]) {
     const QUERY: &str = "fingerprint1";
     let text = text(bytes);
-    if let Some(place) = cursor_form::decode(text, QUERY) {
-        assert_eq!(cursor_form::encode(QUERY, &place), text);
+    if let Some(position) = cursor_form::decode(text, QUERY) {
+        assert_eq!(cursor_form::encode(QUERY, &position), text);
         assert_eq!(cursor_form::decode(text, "fingerprint2"), None);
     }
     let written = cursor_form::encode(QUERY, text);
@@ -200,45 +201,56 @@ pub fn schema(bytes: &[u8]) {
     let source = parts.next().unwrap_or_default();
     let compiled = match CompiledSchema::compile(source) {
         Ok(compiled) => compiled,
-        Err(refused) => {
+        Err(error) => {
             let document = serde_json::from_str::<serde_json::Value>(source);
-            let is_elsewhere = !refused.pointer.starts_with('/');
+            let is_elsewhere = !error.pointer.starts_with('/');
             assert!(
                 is_elsewhere
                     || document
                         .ok()
-                        .is_none_or(|document| document.pointer(&refused.pointer).is_some())
+                        .is_none_or(|document| document.pointer(&error.pointer).is_some())
             );
             return;
         }
     };
-    let again = CompiledSchema::compile(&compiled.document().to_string()).expect("an accepted schema is one again");
-    assert_eq!(again.digest(), compiled.digest());
-    assert_eq!(again.is_property_only(), compiled.is_property_only());
-    assert_eq!(again.key_rules("a"), compiled.key_rules("a"));
+    let recompiled =
+        CompiledSchema::compile(&compiled.document().to_string()).expect("an accepted schema is one again");
+    assert_eq!(recompiled.digest(), compiled.digest());
+    assert_eq!(recompiled.is_property_only(), compiled.is_property_only());
+    assert_eq!(recompiled.key_rules("a"), compiled.key_rules("a"));
 
     let [key, other] = ["a", "b"].map(|key| ConfigKey::parse(key).expect("a key"));
-    let mut value = || Some(Held::of(&ConfigValue::from_json_text(parts.next()?).ok()?));
-    let alone = NamespaceObject::default().after(&key, value());
-    let (becomes, beside) = (value(), value());
-    judged(
-        &Holding::new(vec![Arc::new(compiled)]),
+    let mut value = || {
+        Some(SchemaValue::from_value(
+            &ConfigValue::from_json_text(parts.next()?).ok()?,
+        ))
+    };
+    let alone = NamespaceObject::default().with_change(&key, value());
+    let (new_value, other_value) = (value(), value());
+    check_violations(
+        &SchemaSet::new(vec![Arc::new(compiled)]),
         &key,
         &alone,
-        &alone.after(&other, beside),
-        becomes,
+        &alone.with_change(&other, other_value),
+        new_value,
     );
 }
 
 /// What is judged is bounded, hides what must be hidden, is true of the state after the change, and where keys are judged
 /// alone the same beside other keys.
-fn judged(holding: &Holding, key: &ConfigKey, alone: &NamespaceObject, among: &NamespaceObject, becomes: Option<Held>) {
-    let after = among.after(key, becomes.clone());
-    let found = holding.judge(among, &after, key);
-    let left = holding.violations(&after);
-    let rules = holding.key_rules(key.as_str());
+fn check_violations(
+    schemas: &SchemaSet,
+    key: &ConfigKey,
+    alone: &NamespaceObject,
+    with_other: &NamespaceObject,
+    new_value: Option<SchemaValue>,
+) {
+    let after = with_other.with_change(key, new_value.clone());
+    let found = schemas.validate_change(with_other, &after, key);
+    let remaining = schemas.violations(&after);
+    let rules = schemas.key_rules(key.as_str());
     let is_short = |text: &str| text.len() <= MAX_VIOLATION_TEXT_BYTES;
-    for list in [&found, &left] {
+    for list in [&found, &remaining] {
         assert!(list.len() <= MAX_VIOLATIONS + 1);
         assert!(
             list.iter()
@@ -248,13 +260,13 @@ fn judged(holding: &Holding, key: &ConfigKey, alone: &NamespaceObject, among: &N
         assert!(!rules.is_hidden() || !list.iter().any(inside));
     }
     // Such rules look at the change, not at the state.
-    let is_of_state = !rules.immutable && rules.deprecated.is_none();
-    if is_of_state && left.len() <= MAX_VIOLATIONS {
-        assert!(found.iter().all(|violation| left.contains(violation)));
+    let has_only_state_rules = !rules.immutable && rules.deprecated.is_none();
+    if has_only_state_rules && remaining.len() <= MAX_VIOLATIONS {
+        assert!(found.iter().all(|violation| remaining.contains(violation)));
     }
-    let gave_up = |list: &[Violation]| list.iter().any(|violation| violation.keyword == "too-large-for-schema");
-    if holding.is_property_only() {
-        let of_key = holding.judge(alone, &alone.after(key, becomes), key);
-        assert!(of_key == found || gave_up(&of_key) || gave_up(&found));
+    let exceeded_budget = |list: &[Violation]| list.iter().any(|violation| violation.keyword == "too-large-for-schema");
+    if schemas.is_property_only() {
+        let found_alone = schemas.validate_change(alone, &alone.with_change(key, new_value), key);
+        assert!(found_alone == found || exceeded_budget(&found_alone) || exceeded_budget(&found));
     }
 }

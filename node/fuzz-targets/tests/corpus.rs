@@ -9,16 +9,16 @@ use proptest::sample::Index;
 use proptest::test_runner::{Config, TestRunner};
 
 /// Mutated inputs of each target.
-const MUTATED: u32 = 2_000;
+const MUTATED_INPUTS: u32 = 2_000;
 
-fn folder() -> PathBuf {
+fn fuzz_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz")
 }
 
 /// The committed inputs of a target.
 fn corpus(name: &str) -> Vec<Vec<u8>> {
-    let folder = folder().join("corpus").join(name);
-    let files = std::fs::read_dir(&folder).expect("each target has a corpus");
+    let directory = fuzz_dir().join("corpus").join(name);
+    let files = std::fs::read_dir(&directory).expect("each target has a corpus");
     let paths: BTreeSet<_> = files.map(|file| file.expect("a file").path()).collect();
     paths
         .into_iter()
@@ -82,7 +82,7 @@ fn mutate(mut bytes: Vec<u8>, mutation: Mutation, corpus: &[Vec<u8>]) -> Vec<u8>
 }
 
 #[test]
-fn what_is_parsed_keeps_its_promises_over_the_corpora() {
+fn targets_pass_on_corpus_inputs() {
     for (name, body) in targets::ALL {
         let inputs = corpus(name);
         assert!(!inputs.is_empty(), "the corpus of {name} is empty");
@@ -93,7 +93,7 @@ fn what_is_parsed_keeps_its_promises_over_the_corpora() {
 }
 
 #[test]
-fn what_is_parsed_keeps_its_promises_over_mutated_inputs() {
+fn targets_pass_on_mutated_inputs() {
     for (name, body) in targets::ALL {
         let inputs = corpus(name);
         let mutated = (any::<Index>(), prop::collection::vec(mutations(), 1..6));
@@ -104,29 +104,29 @@ fn what_is_parsed_keeps_its_promises_over_mutated_inputs() {
                 .fold(seed, |bytes, mutation| mutate(bytes, mutation, &inputs))
         });
         let config = Config {
-            cases: MUTATED,
+            cases: MUTATED_INPUTS,
             failure_persistence: None,
             ..Config::default()
         };
-        let ran = TestRunner::new(config).run(&mutated, |input| {
+        let result = TestRunner::new(config).run(&mutated, |input| {
             body(&input);
             Ok(())
         });
-        assert!(ran.is_ok(), "{name}: {ran:?}");
+        assert!(result.is_ok(), "{name}: {result:?}");
     }
 }
 
 #[test]
-fn every_target_has_a_binary_and_a_corpus_and_the_other_way_round() {
-    let names_in = |folder: &str| -> BTreeSet<String> {
-        let files = std::fs::read_dir(self::folder().join(folder)).expect("the folder is there");
+fn targets_binaries_and_corpora_match() {
+    let names_in = |directory: &str| -> BTreeSet<String> {
+        let files = std::fs::read_dir(self::fuzz_dir().join(directory)).expect("the folder is there");
         let names = files.map(|file| file.expect("a file").file_name().to_string_lossy().into_owned());
         names.map(|name| name.trim_end_matches(".rs").to_owned()).collect()
     };
     let targets: BTreeSet<_> = targets::ALL.iter().map(|(name, _)| (*name).to_owned()).collect();
     assert_eq!(names_in("fuzz_targets"), targets);
     assert_eq!(names_in("corpus"), targets);
-    let manifest = std::fs::read_to_string(folder().join("Cargo.toml")).expect("the manifest is there");
+    let manifest = std::fs::read_to_string(fuzz_dir().join("Cargo.toml")).expect("the manifest is there");
     for name in &targets {
         assert!(
             manifest.contains(&format!("name = \"{name}\"")),

@@ -36,14 +36,14 @@ impl Signer {
     /// A new key for the JWS `algorithm`. The RSA key is always the same: making one takes long.
     pub fn new(algorithm: &'static str, id: &str) -> Self {
         let random = SystemRandom::new();
-        let ecdsa = |how| {
-            let pkcs8 = EcdsaKeyPair::generate_pkcs8(how, &random).expect("a key can be made");
-            Key::Ecdsa(EcdsaKeyPair::from_pkcs8(how, pkcs8.as_ref(), &random).expect("the key is good"))
+        let ecdsa = |scheme| {
+            let pkcs8 = EcdsaKeyPair::generate_pkcs8(scheme, &random).expect("a key can be made");
+            Key::Ecdsa(EcdsaKeyPair::from_pkcs8(scheme, pkcs8.as_ref(), &random).expect("the key is good"))
         };
-        let rsa = |how: &'static dyn RsaEncoding| {
+        let rsa = |scheme: &'static dyn RsaEncoding| {
             let text: String = include_str!("../rsa-key.base64").split_whitespace().collect();
             let der = STANDARD.decode(text).expect("base64");
-            Key::Rsa(RsaKeyPair::from_der(&der).expect("the key is good"), how)
+            Key::Rsa(RsaKeyPair::from_der(&der).expect("the key is good"), scheme)
         };
         let key = match algorithm {
             "RS256" => rsa(&signature::RSA_PKCS1_SHA256),
@@ -111,9 +111,9 @@ impl Signer {
                 signed.as_ref().to_vec()
             }
             Key::Ed25519(key) => key.sign(message.as_bytes()).as_ref().to_vec(),
-            Key::Rsa(key, how) => {
+            Key::Rsa(key, scheme) => {
                 let mut signed = vec![0; key.public().modulus_len()];
-                key.sign(*how, &random, message.as_bytes(), &mut signed)
+                key.sign(*scheme, &random, message.as_bytes(), &mut signed)
                     .expect("it can sign");
                 signed
             }
@@ -124,18 +124,18 @@ impl Signer {
 
 /// How the server behaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mood {
+pub enum Behavior {
     Serving,
     /// Hangs up.
-    Away,
+    Disconnect,
     /// Answers 200 and nonsense.
-    Rubbish,
+    InvalidJson,
     /// Takes a connection and never answers.
-    Silent,
+    Hang,
     /// Its discovery document speaks for somebody else.
-    Lying,
+    WrongIssuer,
     /// Answers more than anybody should read.
-    Endless,
+    OversizedBody,
     /// Answers 302.
     Redirecting,
 }
@@ -147,9 +147,9 @@ pub struct Server {
 }
 
 struct State {
-    mood: Mood,
+    behavior: Behavior,
     jwks: Value,
-    asked: usize,
+    jwks_requests: usize,
     last_request: String,
 }
 
@@ -173,9 +173,9 @@ impl Server {
             .with_single_cert(vec![certificate.der().clone()], key)
             .expect("they belong together");
         let state = Arc::new(Mutex::new(State {
-            mood: Mood::Serving,
+            behavior: Behavior::Serving,
             jwks: Value::Null,
-            asked: 0,
+            jwks_requests: 0,
             last_request: String::new(),
         }));
         let server = Self {
@@ -198,13 +198,13 @@ impl Server {
         self.state.lock().jwks = json!({ "keys": keys });
     }
 
-    pub fn set_mood(&self, mood: Mood) {
-        self.state.lock().mood = mood;
+    pub fn set_behavior(&self, behavior: Behavior) {
+        self.state.lock().behavior = behavior;
     }
 
     /// How often its keys were asked for.
-    pub fn asked(&self) -> usize {
-        self.state.lock().asked
+    pub fn jwks_request_count(&self) -> usize {
+        self.state.lock().jwks_requests
     }
 
     /// Request line and headers of the latest request.
@@ -241,7 +241,7 @@ async fn serve(listener: TcpListener, acceptor: TlsAcceptor, state: Arc<Mutex<St
         let (acceptor, state) = (acceptor.clone(), Arc::clone(&state));
         let local = stream.local_addr().unwrap_or(address);
         tokio::spawn(async move {
-            if state.lock().mood == Mood::Away {
+            if state.lock().behavior == Behavior::Disconnect {
                 return;
             }
             let Ok(mut stream) = acceptor.accept(stream).await else {
@@ -255,10 +255,10 @@ async fn serve(listener: TcpListener, acceptor: TlsAcceptor, state: Arc<Mutex<St
                 }
             }
             let request = String::from_utf8_lossy(&request).into_owned();
-            let Some(body) = answer(&request, local, &state) else {
+            let Some(body) = response_body(&request, local, &state) else {
                 return std::future::pending().await;
             };
-            let is_moved = state.lock().mood == Mood::Redirecting;
+            let is_moved = state.lock().behavior == Behavior::Redirecting;
             let status = if is_moved {
                 "302 Found\r\nlocation: /moved"
             } else {
@@ -276,20 +276,24 @@ async fn serve(listener: TcpListener, acceptor: TlsAcceptor, state: Arc<Mutex<St
 }
 
 /// None: never.
-fn answer(request: &str, local: SocketAddr, state: &Mutex<State>) -> Option<String> {
+fn response_body(request: &str, local: SocketAddr, state: &Mutex<State>) -> Option<String> {
     let mut state = state.lock();
     request.clone_into(&mut state.last_request);
     let url = format!("https://{local}/realm");
-    match state.mood {
-        Mood::Silent => None,
-        Mood::Rubbish | Mood::Away | Mood::Redirecting => Some("<html>nothing here</html>".to_owned()),
-        Mood::Endless => Some(" ".repeat(1 << 20)),
-        Mood::Lying => Some(json!({"issuer": "https://other", "jwks_uri": format!("{url}/keys")}).to_string()),
-        Mood::Serving if request.starts_with("GET /realm/.well-known/openid-configuration ") => {
+    match state.behavior {
+        Behavior::Hang => None,
+        Behavior::InvalidJson | Behavior::Disconnect | Behavior::Redirecting => {
+            Some("<html>nothing here</html>".to_owned())
+        }
+        Behavior::OversizedBody => Some(" ".repeat(1 << 20)),
+        Behavior::WrongIssuer => {
+            Some(json!({"issuer": "https://other", "jwks_uri": format!("{url}/keys")}).to_string())
+        }
+        Behavior::Serving if request.starts_with("GET /realm/.well-known/openid-configuration ") => {
             Some(json!({"issuer": url, "jwks_uri": format!("{url}/keys")}).to_string())
         }
-        Mood::Serving => {
-            state.asked += 1;
+        Behavior::Serving => {
+            state.jwks_requests += 1;
             Some(state.jwks.to_string())
         }
     }

@@ -11,7 +11,7 @@ use openraft::{Node, RaftTypeConfig};
 use crate::NodeId;
 
 /// Longest pause between two lookups of the leader.
-const POLL: Duration = Duration::from_millis(50);
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The leader, as far as this node knows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ impl<Member: Node> Leader<Member> {
 
 /// How long a request that found no leader pauses before its next attempt; none once it has `waited` for `limit`.
 pub fn retry_after(waited: Duration, limit: Duration) -> Option<Duration> {
-    (waited < limit).then_some(POLL)
+    (waited < limit).then_some(LEADER_POLL_INTERVAL)
 }
 
 /// Returns when `metrics` next change, or after `limit` on the clock of `C`.

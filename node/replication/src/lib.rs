@@ -3,6 +3,9 @@
 //! Nothing here does I/O. `confman-node` carries the decisions out over gRPC and `RocksDB`; `confman-sim` carries the
 //! same ones out in virtual time.
 
+#[doc(hidden)]
+#[rustfmt::skip]
+mod compat;
 pub mod leader;
 pub mod membership;
 pub mod progress;

@@ -7,22 +7,23 @@ use openraft::alias::LogIdOf;
 use openraft::{Precondition, RaftMetrics, RaftTypeConfig};
 
 use crate::NodeId;
-use crate::progress::{heard_ago, matched_index};
+pub use crate::compat::membership::*;
+use crate::progress::{matched_index, time_since_last_response};
 
 /// How often the leader takes the [next step](View::next).
-pub const INTERVAL: Duration = Duration::from_secs(1);
+pub const RECONCILE_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the voters of a change have to answer before it is begun.
-pub const QUORUM_WAIT: Duration = Duration::from_secs(2);
+pub const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long one change may take; it needs two rounds of the log.
 pub const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A learner that lacks at most this many entries has caught up; under load it never lacks none.
-const CAUGHT_UP: u64 = 1000;
+const MAX_CAUGHT_UP_LAG: u64 = 1000;
 /// A member that was not heard for this long is asked who is there.
-const SILENT: Duration = Duration::from_secs(5);
+const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One member as the leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Seen {
+pub struct MemberProgress {
     /// Where its peers reach it.
     pub address: String,
     /// Index up to which its log is known to be the leader's.
@@ -31,15 +32,15 @@ pub struct Seen {
     pub heard: Option<Duration>,
 }
 
-impl Seen {
-    fn is_silent(&self) -> bool {
-        self.heard.is_none_or(|heard| heard > SILENT)
+impl MemberProgress {
+    fn is_unresponsive(&self) -> bool {
+        self.heard.is_none_or(|heard| heard > UNRESPONSIVE_TIMEOUT)
     }
 }
 
 /// The membership as the leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct View<LogId> {
+pub struct ObservedMembership<LogId> {
     /// This node.
     pub own: NodeId,
     /// Where in the log the membership was last changed.
@@ -47,14 +48,14 @@ pub struct View<LogId> {
     /// The sets of voters: one, or two while a change is between them.
     pub configs: Vec<BTreeSet<NodeId>>,
     /// Every member, learners too.
-    pub members: BTreeMap<NodeId, Seen>,
+    pub members: BTreeMap<NodeId, MemberProgress>,
     /// Index of the last entry of the leader's log.
     pub last_log_index: u64,
 }
 
 /// What a node says about its volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Found {
+pub struct VolumeInfo {
     /// The ID on it.
     pub id: NodeId,
     /// True without a log, a vote and state.
@@ -65,7 +66,7 @@ pub struct Found {
 
 /// What to do next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum MembershipAction {
     /// Nothing.
     Rest,
     /// Finish a change that an earlier leader left between two sets of voters.
@@ -94,7 +95,7 @@ pub enum Step {
 
 /// The answer to a request to add a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Admission {
+pub enum JoinDecision {
     /// Add it as a learner.
     Add,
     /// It already votes.
@@ -107,7 +108,7 @@ pub enum Admission {
 
 /// How a member is removed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Removal {
+pub enum RemovalPlan {
     /// It is not a member.
     NotFound,
     /// It is a learner: remove it at once.
@@ -120,7 +121,7 @@ pub enum Removal {
 
 /// What to do about the node that answers at the address of a silent member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Replacement {
+pub enum ReplacementAction {
     /// Nothing: it is a member.
     Member,
     /// Nothing: its volume is not empty, so it may not join.
@@ -132,97 +133,97 @@ pub enum Replacement {
 }
 
 /// The view of the node with these `metrics`; none if it does not lead.
-pub fn view<C: RaftTypeConfig<NodeId = NodeId>>(
+pub fn observe<C: RaftTypeConfig<NodeId = NodeId>>(
     metrics: &RaftMetrics<C>,
     address: impl Fn(&C::Node) -> String,
-) -> Option<View<LogIdOf<C>>> {
-    let seen = |(id, member): (&NodeId, &C::Node)| {
-        let seen = Seen {
+) -> Option<ObservedMembership<LogIdOf<C>>> {
+    let progress = |(id, member): (&NodeId, &C::Node)| {
+        let progress = MemberProgress {
             address: address(member),
             matched: matched_index(metrics, *id),
-            heard: heard_ago(metrics, *id),
+            heard: time_since_last_response(metrics, *id),
         };
-        (*id, seen)
+        (*id, progress)
     };
     let membership = metrics.membership_config.membership();
-    metrics.state.is_leader().then(|| View {
+    metrics.state.is_leader().then(|| ObservedMembership {
         own: metrics.id,
         log_id: metrics.membership_config.log_id().clone(),
         configs: membership.get_joint_config().clone(),
-        members: membership.nodes().map(seen).collect(),
+        members: membership.nodes().map(progress).collect(),
         last_log_index: metrics.last_log_index.unwrap_or(0),
     })
 }
 
 /// Makes a change fail if the membership is no longer that of `view`.
-pub fn unchanged<C: RaftTypeConfig>(view: &View<LogIdOf<C>>) -> Precondition<C> {
+pub fn unchanged_precondition<C: RaftTypeConfig>(view: &ObservedMembership<LogIdOf<C>>) -> Precondition<C> {
     Precondition::LastMembershipLogId {
         last_membership_log_id: view.log_id.clone(),
     }
 }
 
-impl<LogId> View<LogId> {
+impl<LogId> ObservedMembership<LogId> {
     /// Whether `found` may join as if its volume were empty.
     ///
     /// A leader replicates to a learner before the learner's membership is committed. If the next leader drops that entry, the
     /// node is left with a log and no membership. Node IDs are random, so a vote for one of this cluster's nodes shows that the
     /// log is this cluster's. A removed node never joins: an old copy of its volume has forgotten what it promised since.
-    pub fn counts_as_empty(&self, found: Found, was_removed: impl Fn(NodeId) -> bool) -> bool {
+    pub fn counts_as_empty(&self, volume: VolumeInfo, was_removed: impl Fn(NodeId) -> bool) -> bool {
         let is_ours = |id| self.members.contains_key(&id) || was_removed(id);
-        !was_removed(found.id) && (found.is_empty || found.voted_for.is_some_and(is_ours))
+        !was_removed(volume.id) && (volume.is_empty || volume.voted_for.is_some_and(is_ours))
     }
 
     /// Whether the node `id`, found at `address` with a volume that `is_empty` or not, may join.
-    pub fn admission(&self, id: NodeId, address: &str, is_empty: bool, max_members: usize) -> Admission {
+    pub fn check_join(&self, id: NodeId, address: &str, is_empty: bool, max_members: usize) -> JoinDecision {
         if self.voters().contains(&id) {
-            return Admission::Voter;
+            return JoinDecision::Voter;
         }
         if self.members.contains_key(&id) {
-            return Admission::Learner;
+            return JoinDecision::Learner;
         }
-        let holder = self.members.iter().find(|(_, seen)| seen.address == address);
+        let holder = self.members.iter().find(|(_, progress)| progress.address == address);
         let reason = if !is_empty {
             format!("{address} cannot join: its volume belongs to a former member; empty its data directory")
-        } else if let Some((holder, _)) = holder.filter(|(holder, _)| self.answers(**holder)) {
+        } else if let Some((holder, _)) = holder.filter(|(holder, _)| self.is_responsive(**holder)) {
             format!("{address} cannot join: node {holder} has this address, and it answers")
         } else if holder.is_none() && self.members.len() >= max_members {
             format!("a cluster has at most {max_members} members")
-        } else if let Some((joins, _)) = self.learners().next() {
-            if self.answers(joins) {
-                format!("node {joins} is joining; one joins at a time, so retry once it is a voter")
+        } else if let Some((joining, _)) = self.learners().next() {
+            if self.is_responsive(joining) {
+                format!("node {joining} is joining; one joins at a time, so retry once it is a voter")
             } else {
-                format!("node {joins} is joining and does not answer; start it again, or remove it, and then retry")
+                format!("node {joining} is joining and does not answer; start it again, or remove it, and then retry")
             }
         } else {
-            return Admission::Add;
+            return JoinDecision::Add;
         };
-        Admission::Refused(reason)
+        JoinDecision::Refused(reason)
     }
 
     /// How `id` is removed.
-    pub fn removal(&self, id: NodeId) -> Removal {
+    pub fn plan_removal(&self, id: NodeId) -> RemovalPlan {
         let mut voters = self.voters();
         if !self.members.contains_key(&id) {
-            Removal::NotFound
+            RemovalPlan::NotFound
         } else if !voters.remove(&id) {
-            Removal::Learner
+            RemovalPlan::Learner
         } else if id == self.own {
-            Removal::Leader(voters)
+            RemovalPlan::Leader(voters)
         } else {
-            Removal::Voter(voters)
+            RemovalPlan::Voter(voters)
         }
     }
 
     /// What to do when `found` answers at the address of the member `silent`.
-    pub fn replacement(&self, silent: NodeId, found: NodeId, is_empty: bool) -> Replacement {
+    pub fn plan_replacement(&self, unresponsive: NodeId, found: NodeId, is_empty: bool) -> ReplacementAction {
         if self.members.contains_key(&found) {
-            Replacement::Member
+            ReplacementAction::Member
         } else if !is_empty {
-            Replacement::NotEmpty
-        } else if self.voters().contains(&silent) {
-            Replacement::AddLearner
+            ReplacementAction::NotEmpty
+        } else if self.voters().contains(&unresponsive) {
+            ReplacementAction::AddLearner
         } else {
-            Replacement::RemoveLost
+            ReplacementAction::RemoveLost
         }
     }
 
@@ -232,57 +233,64 @@ impl<LogId> View<LogId> {
     }
 
     /// The members that do not vote.
-    pub fn learners(&self) -> impl Iterator<Item = (NodeId, &Seen)> {
+    pub fn learners(&self) -> impl Iterator<Item = (NodeId, &MemberProgress)> {
         let voters = self.voters();
         let others = self.members.iter().filter(move |(id, _)| !voters.contains(id));
-        others.map(|(id, seen)| (*id, seen))
+        others.map(|(id, progress)| (*id, progress))
     }
 
     /// True if `id` is this node or answered lately.
-    pub fn answers(&self, id: NodeId) -> bool {
-        id == self.own || self.members.get(&id).is_some_and(|seen| !seen.is_silent())
+    pub fn is_responsive(&self, id: NodeId) -> bool {
+        id == self.own
+            || self
+                .members
+                .get(&id)
+                .is_some_and(|progress| !progress.is_unresponsive())
     }
 
     /// The next step.
-    pub fn next(&self) -> Step {
+    pub fn next_action(&self) -> MembershipAction {
         if let [_, voters] = self.configs.as_slice() {
-            return Step::FinishJoint { voters: voters.clone() };
+            return MembershipAction::FinishJoint { voters: voters.clone() };
         }
-        if let Some((learner, _)) = self.learners().find(|(id, seen)| self.is_outlived(*id, seen)) {
-            return Step::Forget { learner };
+        if let Some((learner, _)) = self.learners().find(|(id, progress)| self.is_superseded(*id, progress)) {
+            return MembershipAction::Forget { learner };
         }
-        if let Some((learner, seen)) = self.learners().find(|(_, seen)| self.has_caught_up(seen)) {
-            let voters = self.voters_with(learner, &seen.address);
-            return Step::Promote { learner, voters };
+        if let Some((learner, progress)) = self.learners().find(|(_, progress)| self.has_caught_up(progress)) {
+            let voters = self.voters_after_promotion(learner, &progress.address);
+            return MembershipAction::Promote { learner, voters };
         }
         // One member comes at a time.
-        if self.learners().any(|(_, seen)| !seen.is_silent()) {
-            return Step::Rest;
+        if self.learners().any(|(_, progress)| !progress.is_unresponsive()) {
+            return MembershipAction::Rest;
         }
-        let silent = self.members.iter().filter(|(id, _)| !self.answers(**id));
-        let members: BTreeMap<_, _> = silent.map(|(id, seen)| (*id, seen.address.clone())).collect();
+        let unresponsive = self.members.iter().filter(|(id, _)| !self.is_responsive(**id));
+        let members: BTreeMap<_, _> = unresponsive
+            .map(|(id, progress)| (*id, progress.address.clone()))
+            .collect();
         if members.is_empty() {
-            Step::Rest
+            MembershipAction::Rest
         } else {
-            Step::AskSilent { members }
+            MembershipAction::AskSilent { members }
         }
     }
 
     /// Whether `learner` is silent and another member answers at its address: it lost its volume before it could vote.
-    fn is_outlived(&self, learner: NodeId, seen: &Seen) -> bool {
+    fn is_superseded(&self, learner: NodeId, progress: &MemberProgress) -> bool {
         let mut others = self.members.iter().filter(|(id, _)| **id != learner);
-        seen.is_silent() && others.any(|(id, other)| other.address == seen.address && self.answers(*id))
+        progress.is_unresponsive()
+            && others.any(|(id, other)| other.address == progress.address && self.is_responsive(*id))
     }
 
-    fn has_caught_up(&self, seen: &Seen) -> bool {
-        let matched = seen.matched.unwrap_or(0);
-        !seen.is_silent() && matched > 0 && self.last_log_index.saturating_sub(matched) <= CAUGHT_UP
+    fn has_caught_up(&self, progress: &MemberProgress) -> bool {
+        let matched = progress.matched.unwrap_or(0);
+        !progress.is_unresponsive() && matched > 0 && self.last_log_index.saturating_sub(matched) <= MAX_CAUGHT_UP_LAG
     }
 
     /// The voters with `learner`, which takes the place of whoever had its address and is silent.
-    fn voters_with(&self, learner: NodeId, address: &str) -> BTreeSet<NodeId> {
-        let has_address = |id: &NodeId| self.members.get(id).is_some_and(|seen| seen.address == address);
-        let stays = |id: &NodeId| !has_address(id) || self.answers(*id);
+    fn voters_after_promotion(&self, learner: NodeId, address: &str) -> BTreeSet<NodeId> {
+        let has_address = |id: &NodeId| self.members.get(id).is_some_and(|progress| progress.address == address);
+        let stays = |id: &NodeId| !has_address(id) || self.is_responsive(*id);
         self.voters().into_iter().filter(stays).chain([learner]).collect()
     }
 }
@@ -294,8 +302,8 @@ mod tests {
     const NOW: Option<Duration> = Some(Duration::ZERO);
     const LONG_AGO: Option<Duration> = Some(Duration::from_mins(1));
 
-    fn seen(address: &str, matched: u64, heard: Option<Duration>) -> Seen {
-        Seen {
+    fn progress(address: &str, matched: u64, heard: Option<Duration>) -> MemberProgress {
+        MemberProgress {
             address: address.to_owned(),
             matched: Some(matched),
             heard,
@@ -303,9 +311,9 @@ mod tests {
     }
 
     /// Nodes 1 to 3 vote and answer; node 1 leads.
-    fn three() -> View<u64> {
-        let members = [(1, "a"), (2, "b"), (3, "c")].map(|(id, address)| (id, seen(address, 5000, NOW)));
-        View {
+    fn three_voters() -> ObservedMembership<u64> {
+        let members = [(1, "a"), (2, "b"), (3, "c")].map(|(id, address)| (id, progress(address, 5000, NOW)));
+        ObservedMembership {
             own: 1,
             log_id: None,
             configs: vec![[1, 2, 3].into()],
@@ -314,77 +322,86 @@ mod tests {
         }
     }
 
-    fn with(change: impl FnOnce(&mut View<u64>)) -> View<u64> {
-        let mut view = three();
+    fn three_voters_with(change: impl FnOnce(&mut ObservedMembership<u64>)) -> ObservedMembership<u64> {
+        let mut view = three_voters();
         change(&mut view);
         view
     }
 
     #[test]
-    fn a_sound_membership_is_left_alone() {
-        assert_eq!(three().next(), Step::Rest);
+    fn healthy_membership_needs_no_action() {
+        assert_eq!(three_voters().next_action(), MembershipAction::Rest);
     }
 
     #[test]
-    fn a_change_between_two_sets_of_voters_is_finished_first() {
-        let view = with(|view| {
+    fn joint_change_is_finished_first() {
+        let view = three_voters_with(|view| {
             view.configs.push([2, 3].into());
-            view.members.insert(4, seen("d", 5000, NOW));
+            view.members.insert(4, progress("d", 5000, NOW));
         });
-        assert_eq!(view.next(), Step::FinishJoint { voters: [2, 3].into() });
+        assert_eq!(
+            view.next_action(),
+            MembershipAction::FinishJoint { voters: [2, 3].into() }
+        );
     }
 
     #[test]
-    fn a_learner_votes_once_it_has_caught_up() {
-        let behind = with(|view| drop(view.members.insert(4, seen("d", 10, NOW))));
-        assert_eq!(behind.next(), Step::Rest);
-        let there = with(|view| drop(view.members.insert(4, seen("d", 4500, NOW))));
+    fn learner_is_promoted_once_caught_up() {
+        let behind = three_voters_with(|view| drop(view.members.insert(4, progress("d", 10, NOW))));
+        assert_eq!(behind.next_action(), MembershipAction::Rest);
+        let caught_up = three_voters_with(|view| drop(view.members.insert(4, progress("d", 4500, NOW))));
         let voters = [1, 2, 3, 4].into();
-        assert_eq!(there.next(), Step::Promote { learner: 4, voters });
-        let gone = with(|view| drop(view.members.insert(4, seen("d", 4500, LONG_AGO))));
-        assert!(matches!(gone.next(), Step::AskSilent { .. }), "it may be somebody else");
+        assert_eq!(
+            caught_up.next_action(),
+            MembershipAction::Promote { learner: 4, voters }
+        );
+        let gone = three_voters_with(|view| drop(view.members.insert(4, progress("d", 4500, LONG_AGO))));
+        assert!(
+            matches!(gone.next_action(), MembershipAction::AskSilent { .. }),
+            "it may be somebody else"
+        );
     }
 
     #[test]
-    fn whoever_comes_back_without_its_volume_takes_its_own_place() {
-        let view = with(|view| {
-            view.members.insert(3, seen("c", 4000, LONG_AGO));
-            view.members.insert(4, seen("c", 5000, NOW));
+    fn node_with_new_volume_replaces_its_old_voter() {
+        let view = three_voters_with(|view| {
+            view.members.insert(3, progress("c", 4000, LONG_AGO));
+            view.members.insert(4, progress("c", 5000, NOW));
         });
         let voters = [1, 2, 4].into();
-        assert_eq!(view.next(), Step::Promote { learner: 4, voters });
+        assert_eq!(view.next_action(), MembershipAction::Promote { learner: 4, voters });
     }
 
     #[test]
-    fn who_lost_its_volume_twice_leaves_no_learner_behind() {
-        let twice = with(|view| {
-            view.members.insert(3, seen("c", 4000, LONG_AGO));
-            view.members.insert(4, seen("c", 10, LONG_AGO));
-            view.members.insert(5, seen("c", 5000, NOW));
+    fn superseded_learner_is_removed() {
+        let twice = three_voters_with(|view| {
+            view.members.insert(3, progress("c", 4000, LONG_AGO));
+            view.members.insert(4, progress("c", 10, LONG_AGO));
+            view.members.insert(5, progress("c", 5000, NOW));
         });
-        assert_eq!(twice.next(), Step::Forget { learner: 4 });
-        let once_more_alone = with(|view| drop(view.members.insert(4, seen("c", 10, LONG_AGO))));
-        assert_eq!(once_more_alone.next(), Step::Forget { learner: 4 });
+        assert_eq!(twice.next_action(), MembershipAction::Forget { learner: 4 });
+        let once_more_alone = three_voters_with(|view| drop(view.members.insert(4, progress("c", 10, LONG_AGO))));
+        assert_eq!(once_more_alone.next_action(), MembershipAction::Forget { learner: 4 });
     }
 
     #[test]
-    fn silent_members_are_asked_while_nobody_joins() {
-        let view = with(|view| drop(view.members.insert(3, seen("c", 4000, LONG_AGO))));
+    fn unresponsive_members_are_probed_unless_node_is_joining() {
+        let view = three_voters_with(|view| drop(view.members.insert(3, progress("c", 4000, LONG_AGO))));
         let members = [(3, "c".to_owned())].into();
-        assert_eq!(view.next(), Step::AskSilent { members });
-        let joins = with(|view| {
-            view.members.insert(3, seen("c", 4000, LONG_AGO));
-            view.members.insert(4, seen("d", 10, NOW));
+        assert_eq!(view.next_action(), MembershipAction::AskSilent { members });
+        let joins = three_voters_with(|view| {
+            view.members.insert(3, progress("c", 4000, LONG_AGO));
+            view.members.insert(4, progress("d", 10, NOW));
         });
-        assert_eq!(joins.next(), Step::Rest);
+        assert_eq!(joins.next_action(), MembershipAction::Rest);
     }
 
     #[test]
-    fn a_volume_counts_as_empty_if_only_this_cluster_wrote_to_it_and_its_node_was_never_removed() {
+    fn volume_from_this_cluster_counts_as_empty_unless_removed() {
         const REMOVED: NodeId = 9;
         let may_join = |id, is_empty, voted_for| {
-            three().counts_as_empty(
-                Found {
+            three_voters().counts_as_empty(
+                VolumeInfo {
                     id,
                     is_empty,
                     voted_for,
@@ -402,9 +419,9 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_answers_is_never_replaced() {
-        let view = with(|view| drop(view.members.insert(4, seen("c", 5000, NOW))));
+    fn responsive_member_is_never_replaced() {
+        let view = three_voters_with(|view| drop(view.members.insert(4, progress("c", 5000, NOW))));
         let voters = [1, 2, 3, 4].into();
-        assert_eq!(view.next(), Step::Promote { learner: 4, voters });
+        assert_eq!(view.next_action(), MembershipAction::Promote { learner: 4, voters });
     }
 }

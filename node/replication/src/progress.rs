@@ -6,9 +6,13 @@ use std::time::Duration;
 use openraft::{Instant as _, RaftMetrics, RaftTypeConfig};
 
 use crate::NodeId;
+pub use crate::compat::progress::*;
 
 /// Time since the member `id` last answered the leader of `metrics`; none if it never did, or this node does not lead.
-pub fn heard_ago<C: RaftTypeConfig<NodeId = NodeId>>(metrics: &RaftMetrics<C>, id: NodeId) -> Option<Duration> {
+pub fn time_since_last_response<C: RaftTypeConfig<NodeId = NodeId>>(
+    metrics: &RaftMetrics<C>,
+    id: NodeId,
+) -> Option<Duration> {
     let at = metrics.heartbeat.as_ref()?.get(&id)?.as_ref()?;
     Some(at.elapsed())
 }
@@ -28,6 +32,7 @@ pub fn has_quorum<C: RaftTypeConfig<NodeId = NodeId>>(
     voters: &BTreeSet<NodeId>,
     window: Duration,
 ) -> bool {
-    let has_answered = |id: NodeId| id == metrics.id || heard_ago(metrics, id).is_some_and(|ago| ago <= window);
-    voters.iter().filter(|id| has_answered(**id)).count() > voters.len() / 2
+    let has_responded =
+        |id: NodeId| id == metrics.id || time_since_last_response(metrics, id).is_some_and(|ago| ago <= window);
+    voters.iter().filter(|id| has_responded(**id)).count() > voters.len() / 2
 }

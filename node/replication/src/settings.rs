@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+pub use crate::compat::settings::*;
 use openraft::{Config, ConfigError, SnapshotPolicy};
 
 /// How long a leader keeps sending a snapshot, in ms; large ones over slow links take minutes.
@@ -9,14 +10,14 @@ const SNAPSHOT_TIMEOUT_MS: u64 = 30 * 60 * 1000;
 
 /// How soon a silent leader is replaced, in ms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Pace {
+pub struct RaftTiming {
     /// Time between two heartbeats of a leader.
     pub heartbeat: u64,
     /// Shortest election timeout, at least twice the heartbeat; the longest is 7/4 of it.
     pub election_timeout: u64,
 }
 
-impl Default for Pace {
+impl Default for RaftTiming {
     fn default() -> Self {
         Self {
             heartbeat: 150,
@@ -34,22 +35,22 @@ pub enum SettingsError {
         .0.election_timeout,
         .0.heartbeat
     )]
-    Pace(Pace),
+    Pace(RaftTiming),
     /// Any other contradiction.
     #[error(transparent)]
     Config(#[from] ConfigError),
 }
 
 /// Openraft's settings; `keep_entries` stay in the log behind a snapshot for followers that lag a bit.
-pub fn config(cluster_name: &str, keep_entries: u64, pace: Pace) -> Result<Arc<Config>, SettingsError> {
-    let Pace {
+pub fn config(cluster_name: &str, keep_entries: u64, timing: RaftTiming) -> Result<Arc<Config>, SettingsError> {
+    let RaftTiming {
         heartbeat,
         election_timeout,
-    } = pace;
+    } = timing;
     if election_timeout < 2 * heartbeat {
-        return Err(SettingsError::Pace(pace));
+        return Err(SettingsError::Pace(timing));
     }
-    let longest = election_timeout * 7 / 4;
+    let max_timeout = election_timeout * 7 / 4;
     let config = Config {
         cluster_name: cluster_name.to_owned(),
         heartbeat_interval: heartbeat,
@@ -57,11 +58,11 @@ pub fn config(cluster_name: &str, keep_entries: u64, pace: Pace) -> Result<Arc<C
         // A follower first waits for the lease of the leader, which is the longest timeout, and then for its own: by default it stands
         // for election after 1.1 to 1.4 s of silence.
         election_timeout_min: election_timeout,
-        election_timeout_max: longest,
+        election_timeout_max: max_timeout,
         enable_pre_vote: Some(true),
         enable_leader_restore: Some(false),
         // Must be at least twice the longest election timeout.
-        quorum_loss_probe_interval: Some(4000.max(2 * longest)),
+        quorum_loss_probe_interval: Some(4000.max(2 * max_timeout)),
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: keep_entries,
         install_snapshot_timeout: SNAPSHOT_TIMEOUT_MS,
@@ -79,12 +80,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_late_heartbeat_ends_no_leadership() {
+    fn election_timeout_below_two_heartbeats_is_rejected() {
         let with = |heartbeat, election_timeout| {
             config(
                 "test",
                 0,
-                Pace {
+                RaftTiming {
                     heartbeat,
                     election_timeout,
                 },
@@ -96,8 +97,8 @@ mod tests {
                 "{heartbeat} {election_timeout}"
             );
         }
-        let refused = with(300, 599).map(drop).map_err(|error| error.to_string());
-        let said = "--election-timeout-milliseconds (599) must be at least twice --heartbeat-milliseconds (300)";
-        assert_eq!(refused, Err(said.to_owned()));
+        let result = with(300, 599).map(drop).map_err(|error| error.to_string());
+        let expected = "--election-timeout-milliseconds (599) must be at least twice --heartbeat-milliseconds (300)";
+        assert_eq!(result, Err(expected.to_owned()));
     }
 }

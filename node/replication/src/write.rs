@@ -7,15 +7,15 @@ use confman_core::ids::LogPosition;
 use confman_core::outcome::{Outcome, Rejection};
 use openraft::RaftTypeConfig;
 use openraft::errors::{ClientWriteError, Fatal};
-use openraft::raft::WriteResult;
 
+pub use crate::compat::write::*;
 use crate::leader;
 
 /// Upper bound of the backoff before a change is validated again, in milliseconds. It starts at 1 and doubles.
-const LONGEST_BACKOFF_MS: u64 = 512;
+const MAX_BACKOFF_MS: u64 = 512;
 /// The leader times a write out by itself; a follower waits this much longer, for a leader that does not answer at all.
 const FORWARD_MARGIN: Duration = Duration::from_secs(2);
-/// How long a leader may still answer after another one is known; also the interval of [`Forwarding::tick`].
+/// How long a leader may still answer after another one is known; also the interval of [`ForwardWait::tick`].
 pub const FORWARD_GRACE: Duration = Duration::from_millis(500);
 
 /// How long a write waits.
@@ -49,7 +49,7 @@ pub enum ProposeError {
 
 /// A committed command: where it stands, and what the rules said.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answered {
+pub struct WriteResult {
     /// Position of its entry.
     pub position: LogPosition,
     /// Accepted or refused.
@@ -58,9 +58,9 @@ pub struct Answered {
 
 /// What came of one try to write.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Attempt {
+pub enum WriteAttempt {
     /// Committed and applied.
-    Answered(Answered),
+    Answered(WriteResult),
     /// Certainly not written; another try is safe.
     NotLeader,
     /// Certainly not written; the leader is busy.
@@ -73,18 +73,21 @@ pub enum Attempt {
     Unknown(String),
 }
 
-impl Attempt {
+impl WriteAttempt {
     /// The entry at `position` was applied.
     pub fn applied(position: LogPosition, verdict: Option<Result<Outcome, Rejection>>) -> Self {
         match verdict {
-            Some(verdict) => Self::Answered(Answered { position, verdict }),
+            Some(verdict) => Self::Answered(WriteResult { position, verdict }),
             // Entries without a proposal have no verdict, and this one had a proposal.
             None => Self::Unknown("the entry has no verdict".to_owned()),
         }
     }
 
     /// Classifies openraft's `result`; `applied` reads the state machine's response.
-    pub fn of<C: RaftTypeConfig>(result: Result<WriteResult<C>, Fatal<C>>, applied: impl FnOnce(C::R) -> Self) -> Self {
+    pub fn from_raft_result<C: RaftTypeConfig>(
+        result: Result<openraft::raft::WriteResult<C>, Fatal<C>>,
+        applied: impl FnOnce(C::R) -> Self,
+    ) -> Self {
         match result {
             Ok(Ok(written)) => applied(written.response),
             Ok(Err(ClientWriteError::ForwardToLeader(_))) => Self::NotLeader,
@@ -94,9 +97,9 @@ impl Attempt {
     }
 
     /// What the caller is told if there is no other try.
-    pub fn answer(self) -> Result<Answered, ProposeError> {
+    pub fn into_result(self) -> Result<WriteResult, ProposeError> {
         match self {
-            Self::Answered(answered) => Ok(answered),
+            Self::Answered(result) => Ok(result),
             Self::NotLeader => Err(ProposeError::NoLeader),
             Self::Overloaded => Err(ProposeError::Overloaded),
             Self::StorageFull => Err(ProposeError::StorageFull),
@@ -108,7 +111,7 @@ impl Attempt {
 
 /// What follows an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Next {
+pub enum RetryAction {
     /// Sleep, then retry: the state that the change was validated against has moved on.
     Backoff(Duration),
     /// Retry when leadership changes, or after this long.
@@ -119,14 +122,14 @@ pub enum Next {
 
 /// The retry policy of one write.
 #[derive(Debug)]
-pub struct Retries {
+pub struct RetryPolicy {
     timeouts: Timeouts,
     /// When the current wait for a leader started, relative to the start of the write.
     leader_wait_start: Duration,
     backoff_ms: u64,
 }
 
-impl Retries {
+impl RetryPolicy {
     /// Before the first attempt.
     pub fn new(timeouts: Timeouts) -> Self {
         Self {
@@ -137,36 +140,36 @@ impl Retries {
     }
 
     /// What follows `attempt`, which ended `elapsed` after the start of the write.
-    pub fn after(&mut self, attempt: &Attempt, elapsed: Duration) -> Next {
-        if let Attempt::Answered(Answered { position, verdict }) = attempt
+    pub fn next_action(&mut self, attempt: &WriteAttempt, elapsed: Duration) -> RetryAction {
+        if let WriteAttempt::Answered(WriteResult { position, verdict }) = attempt
             && matches!(verdict, Err(Rejection::VerdictOutdated))
             && elapsed < self.timeouts.commit
         {
             // Of the changes validated against one state only the first wins. Their log indexes spread the others out.
             let jitter = BuildHasherDefault::<DefaultHasher>::new().hash_one(position.index);
-            let pause = Duration::from_millis(jitter % self.backoff_ms);
-            self.leader_wait_start = elapsed + pause;
-            self.backoff_ms = LONGEST_BACKOFF_MS.min(2 * self.backoff_ms);
-            return Next::Backoff(pause);
+            let delay = Duration::from_millis(jitter % self.backoff_ms);
+            self.leader_wait_start = elapsed + delay;
+            self.backoff_ms = MAX_BACKOFF_MS.min(2 * self.backoff_ms);
+            return RetryAction::Backoff(delay);
         }
-        if *attempt != Attempt::NotLeader {
-            return Next::Finish;
+        if *attempt != WriteAttempt::NotLeader {
+            return RetryAction::Finish;
         }
         let waited = elapsed.saturating_sub(self.leader_wait_start);
-        leader::retry_after(waited, self.timeouts.leader_wait).map_or(Next::Finish, Next::AwaitLeader)
+        leader::retry_after(waited, self.timeouts.leader_wait).map_or(RetryAction::Finish, RetryAction::AwaitLeader)
     }
 }
 
 /// A follower's wait for the answer to a forwarded write. A leader that loses power closes no connection, so the wait also ends
 /// once it is replaced.
 #[derive(Debug)]
-pub struct Forwarding {
+pub struct ForwardWait {
     limit: Duration,
     waited: Duration,
     was_replaced: bool,
 }
 
-impl Forwarding {
+impl ForwardWait {
     /// Just after the write was queued.
     pub fn new(timeouts: Timeouts) -> Self {
         Self {
@@ -178,19 +181,20 @@ impl Forwarding {
 
     /// Another [`FORWARD_GRACE`] passed without an answer: the result, or none to keep waiting. `cancel` withdraws the write,
     /// and returns false if it was already sent.
-    pub fn tick(&mut self, is_replaced: bool, cancel: impl FnOnce() -> bool) -> Option<Attempt> {
+    pub fn tick(&mut self, is_replaced: bool, cancel: impl FnOnce() -> bool) -> Option<WriteAttempt> {
         if is_replaced && cancel() {
-            return Some(Attempt::NotLeader);
+            return Some(WriteAttempt::NotLeader);
         }
         if self.was_replaced {
-            return Some(Attempt::Unknown(
+            return Some(WriteAttempt::Unknown(
                 "the leader was replaced before it answered".to_owned(),
             ));
         }
         self.was_replaced = is_replaced;
         self.waited += FORWARD_GRACE;
         let limit = self.limit.as_millis();
-        (self.waited >= self.limit).then(|| Attempt::Unknown(format!("the leader did not answer within {limit} ms")))
+        (self.waited >= self.limit)
+            .then(|| WriteAttempt::Unknown(format!("the leader did not answer within {limit} ms")))
     }
 }
 
@@ -204,30 +208,36 @@ mod tests {
     };
 
     #[test]
-    fn only_a_write_without_effect_is_retried_and_only_until_its_timeout() {
-        let outdated = Attempt::applied(LogPosition { term: 1, index: 7 }, Some(Err(Rejection::VerdictOutdated)));
-        let mut retries = Retries::new(TIMEOUTS);
-        let mut after = |attempt: &Attempt, seconds| retries.after(attempt, Duration::from_secs(seconds));
-        assert_eq!(after(&Attempt::Unknown(String::new()), 0), Next::Finish);
-        assert_eq!(after(&Attempt::Overloaded, 0), Next::Finish);
-        assert!(matches!(after(&Attempt::NotLeader, 2), Next::AwaitLeader(_)));
-        assert_eq!(after(&Attempt::NotLeader, 3), Next::Finish);
-        assert_eq!(after(&outdated, 5), Next::Backoff(Duration::ZERO));
+    fn only_ineffective_writes_are_retried_until_timeout() {
+        let outdated = WriteAttempt::applied(LogPosition { term: 1, index: 7 }, Some(Err(Rejection::VerdictOutdated)));
+        let mut retries = RetryPolicy::new(TIMEOUTS);
+        let mut after = |attempt: &WriteAttempt, seconds| retries.next_action(attempt, Duration::from_secs(seconds));
+        assert_eq!(after(&WriteAttempt::Unknown(String::new()), 0), RetryAction::Finish);
+        assert_eq!(after(&WriteAttempt::Overloaded, 0), RetryAction::Finish);
+        assert!(matches!(
+            after(&WriteAttempt::NotLeader, 2),
+            RetryAction::AwaitLeader(_)
+        ));
+        assert_eq!(after(&WriteAttempt::NotLeader, 3), RetryAction::Finish);
+        assert_eq!(after(&outdated, 5), RetryAction::Backoff(Duration::ZERO));
         assert!(
-            matches!(after(&Attempt::NotLeader, 7), Next::AwaitLeader(_)),
+            matches!(after(&WriteAttempt::NotLeader, 7), RetryAction::AwaitLeader(_)),
             "the wait starts again"
         );
-        assert_eq!(after(&outdated, 10), Next::Finish);
+        assert_eq!(after(&outdated, 10), RetryAction::Finish);
     }
 
     #[test]
-    fn a_forwarded_write_is_retried_only_if_it_was_never_sent() {
-        assert_eq!(Forwarding::new(TIMEOUTS).tick(true, || true), Some(Attempt::NotLeader));
-        let mut sent = Forwarding::new(TIMEOUTS);
+    fn forwarded_write_is_retried_only_if_unsent() {
+        assert_eq!(
+            ForwardWait::new(TIMEOUTS).tick(true, || true),
+            Some(WriteAttempt::NotLeader)
+        );
+        let mut sent = ForwardWait::new(TIMEOUTS);
         assert_eq!(sent.tick(true, || false), None, "the old leader may still answer");
-        assert!(matches!(sent.tick(true, || false), Some(Attempt::Unknown(_))));
-        let mut silent = Forwarding::new(TIMEOUTS);
-        let ticks = (1..100).find(|_| silent.tick(false, || true).is_some());
+        assert!(matches!(sent.tick(true, || false), Some(WriteAttempt::Unknown(_))));
+        let mut unanswered = ForwardWait::new(TIMEOUTS);
+        let ticks = (1..100).find(|_| unanswered.tick(false, || true).is_some());
         assert_eq!(ticks, Some(24));
     }
 }

@@ -16,7 +16,7 @@ const STACK_RESERVE_BYTES: usize = 256 * 1024;
 
 thread_local! {
     static STEPS_LEFT: Cell<u64> = const { Cell::new(u64::MAX) };
-    static LISTS_ERRORS: Cell<bool> = const { Cell::new(false) };
+    static COLLECTING_ERRORS: Cell<bool> = const { Cell::new(false) };
 }
 
 /// What a run may spend.
@@ -44,7 +44,7 @@ impl Budget {
             Self::Full => with_large_stack(attempt),
         };
         STEPS_LEFT.set(u64::MAX);
-        LISTS_ERRORS.set(false);
+        COLLECTING_ERRORS.set(false);
         result.map_err(|cause| match cause.downcast::<Exhausted>() {
             Ok(exhausted) => *exhausted,
             Err(panic) => resume_unwind(panic),
@@ -61,18 +61,18 @@ pub(super) fn with_large_stack<T>(work: impl FnOnce() -> T) -> T {
 pub(super) fn charge(steps: u64) {
     match STEPS_LEFT.get().checked_sub(steps) {
         Some(left) => STEPS_LEFT.set(left),
-        None => stop(),
+        None => abort_run(),
     }
 }
 
 /// Says that the rest of this run collects errors.
-pub(super) fn start_listing() {
-    LISTS_ERRORS.set(true);
+pub(super) fn start_collecting_errors() {
+    COLLECTING_ERRORS.set(true);
 }
 
 /// Spends `bytes` that an error would keep, if errors are collected.
-pub(super) fn charge_if_listing(bytes: u64) {
-    if LISTS_ERRORS.get() {
+pub(super) fn charge_if_collecting(bytes: u64) {
+    if COLLECTING_ERRORS.get() {
         charge(bytes);
     }
 }
@@ -80,10 +80,10 @@ pub(super) fn charge_if_listing(bytes: u64) {
 /// Ends the current run before it overflows the stack.
 pub(super) fn check_stack() {
     if stacker::remaining_stack().is_some_and(|left| left < STACK_RESERVE_BYTES) {
-        stop();
+        abort_run();
     }
 }
 
-fn stop() -> ! {
+fn abort_run() -> ! {
     resume_unwind(Box::new(Exhausted))
 }

@@ -15,10 +15,10 @@ use super::error::SchemaError;
 const BYTES_PER_UNIT: usize = 8 * 1024;
 
 /// Shared between all requests of a node.
-pub struct SchemaCache(Cache<Digest, Kept, BySize>);
+pub struct SchemaCache(Cache<Digest, CacheEntry, SizeWeighter>);
 
 #[derive(Clone)]
-struct Kept {
+struct CacheEntry {
     compiled: Result<Arc<CompiledSchema>, SchemaError>,
     /// Of its text and the stored schemas that it refers to.
     bytes: usize,
@@ -26,13 +26,13 @@ struct Kept {
 
 /// Weighs up to `most`: a schema that did not fit would be compiled for every use.
 #[derive(Clone)]
-struct BySize {
-    most: usize,
+struct SizeWeighter {
+    max_weight: usize,
 }
 
-impl Weighter<Digest, Kept> for BySize {
-    fn weight(&self, _: &Digest, kept: &Kept) -> u64 {
-        (1 + kept.bytes / BYTES_PER_UNIT).min(self.most) as u64
+impl Weighter<Digest, CacheEntry> for SizeWeighter {
+    fn weight(&self, _: &Digest, entry: &CacheEntry) -> u64 {
+        (1 + entry.bytes / BYTES_PER_UNIT).min(self.max_weight) as u64
     }
 }
 
@@ -43,8 +43,8 @@ impl SchemaCache {
     /// Keeps up to `capacity` small schemas, or fewer large ones, preferring those in use.
     pub fn new(capacity: usize) -> Self {
         let capacity = capacity.max(1);
-        let weighter = BySize {
-            most: capacity.div_ceil(4),
+        let weighter = SizeWeighter {
+            max_weight: capacity.div_ceil(4),
         };
         // One shard, so that a large schema has the whole capacity.
         let mut options = OptionsBuilder::new();
@@ -81,18 +81,18 @@ impl SchemaCache {
     ) -> Result<Arc<CompiledSchema>, SchemaError> {
         debug_assert_eq!(digest, Digest::of(text.as_bytes()), "the digest is of the text");
         let compile = || {
-            Ok::<_, Infallible>(Kept {
+            Ok::<_, Infallible>(CacheEntry {
                 compiled: CompiledSchema::compile_with(text, stored).map(Arc::new),
                 bytes: text.len() + stored.values().map(String::len).sum::<usize>(),
             })
         };
-        let Ok(kept) = self.0.get_or_insert_with(&digest, compile);
-        kept.compiled
+        let Ok(entry) = self.0.get_or_insert_with(&digest, compile);
+        entry.compiled
     }
 
     /// As [`Self::get`], if it is compiled already.
-    pub fn ready(&self, digest: Digest) -> Option<Result<Arc<CompiledSchema>, SchemaError>> {
-        self.0.get(&digest).map(|kept| kept.compiled)
+    pub fn get_cached(&self, digest: Digest) -> Option<Result<Arc<CompiledSchema>, SchemaError>> {
+        self.0.get(&digest).map(|entry| entry.compiled)
     }
 
     /// How many are kept.

@@ -11,13 +11,13 @@ use jsonschema::{PatternOptions, Retrieve, ValidationError, ValidationOptions, V
 use serde_json::{Value, json};
 
 use super::budget::{self, Budget, Exhausted, charge};
-use super::documents::{self, Document, Offline, ROOT_URI};
-use super::error::{Defect, SchemaError, shortened};
-use super::instrument::{Annotation, COMPILE_TOLL, Compilations, Costs};
-use super::metered::{Metered, Part};
-use super::survey::{Survey, shape};
+use super::documents::{self, Document, OfflineRetriever, ROOT_URI};
+use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
+use super::instrument::{Annotation, COMPILE_COST_KEYWORD, CompileCounter, Costs};
+use super::metered::{Metered, MeteredNode};
+use super::subschemas::{SchemaGraph, shape_error};
 use super::vocabulary::{self, Applies};
-use super::{confman, graph, version_one};
+use super::{analysis, confman, version_one};
 
 /// Most different regular expressions of a schema.
 const MAX_DISTINCT_PATTERNS: usize = 500;
@@ -49,13 +49,13 @@ pub struct CompiledSchema {
 /// What is compiled from the documents of a schema.
 struct Engine {
     validator: Validator<Metered>,
-    parts: Vec<KeyPart>,
+    rule_tables: Vec<KeyRuleTable>,
     is_property_only: bool,
     cluster_version: u16,
 }
 
 /// The rules that one subschema of the namespace gives keys.
-struct KeyPart {
+struct KeyRuleTable {
     named: BTreeMap<String, KeyRules>,
     matching: Vec<(Validator<Metered>, KeyRules)>,
     additional: KeyRules,
@@ -65,7 +65,7 @@ impl CompiledSchema {
     /// Checks and compiles `text`, which refers to no stored schema.
     ///
     /// # Errors
-    /// Everything that is not safe to run or would silently be ignored; see [`Defect`].
+    /// Everything that is not safe to run or would silently be ignored; see [`SchemaErrorKind`].
     pub fn compile(text: &str) -> Result<Self, SchemaError> {
         Self::compile_with(text, &StoredTexts::new())
     }
@@ -78,14 +78,14 @@ impl CompiledSchema {
             named.push(Document::parse(reference.uri(), text)?.0);
         }
         // A top-level `$id` is often no valid URI, or the same in several revisions. It counts only if a reference needs it.
-        let anonymous: Vec<_> = named.iter().map(Document::anonymous).collect();
+        let anonymous: Vec<_> = named.iter().map(Document::without_id).collect();
         let engine = budget::with_large_stack(|| match Engine::new(text, &anonymous) {
-            Err(error) if matches!(error.defect, Defect::Reference { .. }) => Engine::new(text, &named),
+            Err(error) if matches!(error.defect, SchemaErrorKind::Reference { .. }) => Engine::new(text, &named),
             compiled => compiled,
         });
         let document = named.swap_remove(0).json;
         Ok(Self {
-            engine: engine.map_err(|error| in_document(error, &document))?,
+            engine: engine.map_err(|error| clamp_error_pointer(error, &document))?,
             digest: Digest::of(canonical.as_bytes()),
             document,
         })
@@ -109,9 +109,9 @@ impl CompiledSchema {
     /// What the schema asks of `key`: everything that surely applies to it holds.
     pub fn key_rules(&self, key: &str) -> KeyRules {
         self.engine
-            .parts
+            .rule_tables
             .iter()
-            .fold(KeyRules::default(), |rules, part| rules.and(part.of_key(key)))
+            .fold(KeyRules::default(), |rules, table| rules.and(table.rules_for(key)))
     }
 
     /// True if each key can be judged alone: no keyword of the schema looks at several keys.
@@ -124,26 +124,27 @@ impl CompiledSchema {
     }
 
     /// True if some key has a rule for which `wanted` holds.
-    pub(super) fn any_rule(&self, wanted: fn(&KeyRules) -> bool) -> bool {
-        self.engine.parts.iter().any(|part| {
-            let matching = part.matching.iter().map(|(_, rules)| rules);
-            part.named
+    pub(super) fn any_rule(&self, predicate: fn(&KeyRules) -> bool) -> bool {
+        self.engine.rule_tables.iter().any(|table| {
+            let matching = table.matching.iter().map(|(_, rules)| rules);
+            table
+                .named
                 .values()
                 .chain(matching)
-                .chain([&part.additional])
-                .any(wanted)
+                .chain([&table.additional])
+                .any(predicate)
         })
     }
 }
 
-impl KeyPart {
-    fn of_key(&self, key: &str) -> KeyRules {
+impl KeyRuleTable {
+    fn rules_for(&self, key: &str) -> KeyRules {
         let named = self.named.get(key);
         let text = Value::from(key);
         let matching = self
             .matching
             .iter()
-            .filter(|(pattern, _)| pattern.is_valid(Part::root(&text)));
+            .filter(|(pattern, _)| pattern.is_valid(MeteredNode::root(&text)));
         let mut found: Vec<&KeyRules> = named.into_iter().chain(matching.map(|(_, rules)| rules)).collect();
         if found.is_empty() {
             found.push(&self.additional);
@@ -156,10 +157,10 @@ impl Engine {
     /// Compiles the first of `documents`, whose text is `text`.
     fn new(text: &str, documents: &[Document]) -> Result<Self, SchemaError> {
         let registry = documents::registry(documents)?;
-        let survey = Survey::of(documents, &registry, text.len())?;
-        let order = graph::order(&survey)?;
-        graph::check_places(&survey)?;
-        let patterns = patterns(&survey);
+        let graph = SchemaGraph::build(documents, &registry, text.len())?;
+        let order = analysis::topological_order(&graph)?;
+        analysis::check_placement(&graph)?;
+        let patterns = collect_patterns(&graph);
         if patterns.len() > MAX_DISTINCT_PATTERNS {
             return Err(SchemaError::too_many(
                 "",
@@ -170,41 +171,41 @@ impl Engine {
         for (pattern, pointer) in &patterns {
             check_pattern_size(pattern, pointer)?;
         }
-        let is_version_one = version_one::accepts(text, &survey, &order);
-        let costs = Costs::of(&survey, &order.leaves_first);
+        let is_version_one = version_one::accepts(text, &graph, &order);
+        let costs = Costs::new(&graph, &order.leaves_first);
         // Whatever 0.1.0 compiled may be bound, and must go on compiling.
-        let first_steps = if is_version_one { 0 } else { costs.compile_steps() };
-        let (validator, syntax) = match build(documents, &costs, first_steps, Syntax::Strict)? {
+        let upfront_steps = if is_version_one { 0 } else { costs.compile_steps() };
+        let (validator, syntax) = match build(documents, &costs, upfront_steps, Syntax::Strict)? {
             Ok(validator) => (validator, Syntax::Strict),
             Err(strict) => {
                 let is_large = |pattern: &&&str| compile_pattern(pattern, "", Syntax::Strict).is_err();
                 if patterns.keys().filter(is_large).nth(MAX_LARGE_PATTERNS).is_some() {
-                    return Err(refused(&strict, &patterns, Syntax::Strict));
+                    return Err(to_schema_error(&strict, &patterns, Syntax::Strict));
                 }
                 let built = build(documents, &costs, costs.compile_steps(), Syntax::Lenient)?;
                 (
-                    built.map_err(|error| refused(&error, &patterns, Syntax::Lenient))?,
+                    built.map_err(|error| to_schema_error(&error, &patterns, Syntax::Lenient))?,
                     Syntax::Lenient,
                 )
             }
         };
-        let of_namespace = graph::surely_of_namespace(&survey);
-        let joins_keys = |index: &usize| {
-            let subschema = &survey.subschemas[*index];
+        let root_subschemas = analysis::root_subschemas(&graph);
+        let relates_keys = |index: &usize| {
+            let subschema = &graph.subschemas[*index];
             subschema
                 .members()
-                .any(|(keyword, _)| vocabulary::JOINING_KEYS.contains(&keyword.as_str()))
+                .any(|(keyword, _)| vocabulary::CROSS_KEY_KEYWORDS.contains(&keyword.as_str()))
                 || subschema.edges.iter().any(|edge| edge.applies == Applies::Sometimes)
         };
         Ok(Self {
             validator,
-            parts: key_parts(
-                &survey,
-                &of_namespace,
-                &graph::rules(&survey, &order.leaves_first),
+            rule_tables: build_rule_tables(
+                &graph,
+                &root_subschemas,
+                &analysis::effective_rules(&graph, &order.leaves_first),
                 syntax,
             )?,
-            is_property_only: !of_namespace.iter().any(joins_keys),
+            is_property_only: !root_subschemas.iter().any(relates_keys),
             cluster_version: if is_version_one && syntax == Syntax::Strict {
                 1
             } else {
@@ -224,8 +225,8 @@ fn build(
     let instrument = |document| costs.instrument(document, syntax == Syntax::Lenient);
     let instrumented: Vec<_> = documents.iter().map(instrument).collect();
     let (root, stored) = (&instrumented[0], documents::registry(&instrumented[1..])?);
-    let compilations = Compilations::default();
-    let options = options(syntax).with_keyword(COMPILE_TOLL, move |subschema, steps, _| {
+    let compilations = CompileCounter::default();
+    let options = options(syntax).with_keyword(COMPILE_COST_KEYWORD, move |subschema, steps, _| {
         compilations.charge(subschema, steps);
         Ok(Box::new(Annotation))
     });
@@ -239,7 +240,7 @@ fn build(
     });
     built.map_err(|Exhausted| {
         let why = "too complex to compile: its references multiply into too many subschemas";
-        SchemaError::new("", Defect::Invalid(why.to_owned()))
+        SchemaError::new("", SchemaErrorKind::Invalid(why.to_owned()))
     })
 }
 
@@ -252,7 +253,7 @@ fn options<'a>(syntax: Syntax) -> ValidationOptions<'a, Arc<dyn Retrieve>, Meter
         })
         .dfa_size_limit(MAX_COMPILED_PATTERN_BYTES);
     jsonschema::options_for::<Metered>()
-        .with_retriever(Offline)
+        .with_retriever(OfflineRetriever)
         .should_validate_formats(true)
         .with_pattern_options(patterns)
         .with_keyword(confman::ALLOWED_VALUES, confman::allowed_values)
@@ -262,7 +263,7 @@ fn options<'a>(syntax: Syntax) -> ValidationOptions<'a, Arc<dyn Retrieve>, Meter
 }
 
 /// `error` at the nearest place that `document` has: the validator saw a copy with tolls.
-fn in_document(mut error: SchemaError, document: &Value) -> SchemaError {
+fn clamp_error_pointer(mut error: SchemaError, document: &Value) -> SchemaError {
     while error.pointer.starts_with('/') && document.pointer(&error.pointer).is_none() {
         error.pointer.truncate(error.pointer.rfind('/').unwrap_or(0));
     }
@@ -270,12 +271,12 @@ fn in_document(mut error: SchemaError, document: &Value) -> SchemaError {
 }
 
 /// What the validator crate refused; the text never holds more than a short part of the schema.
-fn refused(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, syntax: Syntax) -> SchemaError {
+fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, syntax: Syntax) -> SchemaError {
     let pointer = error.instance_path().as_str();
     // The meta-schema would only say that none of its alternatives fits.
     if matches!(error.kind(), ValidationErrorKind::AnyOf { .. }) && pointer.ends_with("/type") {
-        let wanted = "array, boolean, integer, null, number, object, string, or a list of these";
-        return SchemaError::new(pointer, shape("type", wanted));
+        let expected = "array, boolean, integer, null, number, object, string, or a list of these";
+        return SchemaError::new(pointer, shape_error("type", expected));
     }
     let is_older_draft = (pointer.ends_with("/items") && error.instance().is_array())
         || (pointer.contains("/exclusiveM") && error.instance().is_boolean());
@@ -287,22 +288,22 @@ fn refused(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, synta
     let mut patterns = patterns.iter();
     let bad_pattern = patterns.find_map(|(pattern, pointer)| compile_pattern(pattern, pointer, syntax).err());
     bad_pattern.unwrap_or_else(|| {
-        let message = shortened(&error.masked_with("the value").to_string());
-        SchemaError::new(pointer, Defect::Invalid(message + advice))
+        let message = truncate_for_error(&error.masked_with("the value").to_string());
+        SchemaError::new(pointer, SchemaErrorKind::Invalid(message + advice))
     })
 }
 
 /// Each regular expression with one of its places.
-fn patterns<'a>(survey: &Survey<'a>) -> BTreeMap<&'a str, String> {
+fn collect_patterns<'a>(graph: &SchemaGraph<'a>) -> BTreeMap<&'a str, String> {
     let mut found = BTreeMap::new();
-    for subschema in &survey.subschemas {
+    for subschema in &graph.subschemas {
         found.extend(
             subschema
                 .pattern()
                 .map(|pattern| (pattern, format!("{}/pattern", subschema.pointer))),
         );
-        let of_names = subschema.name_patterns();
-        found.extend(of_names.map(|(pattern, target)| (pattern, survey.subschemas[target].pointer.clone())));
+        let name_patterns = subschema.name_patterns();
+        found.extend(name_patterns.map(|(pattern, target)| (pattern, graph.subschemas[target].pointer.clone())));
     }
     found
 }
@@ -328,23 +329,23 @@ fn check_pattern_size(pattern: &str, pointer: &str) -> Result<(), SchemaError> {
 fn compile_pattern(pattern: &str, pointer: &str, syntax: Syntax) -> Result<Validator<Metered>, SchemaError> {
     options(syntax).build(&json!({ "pattern": pattern })).map_err(|_| {
         let (pattern, why) = (
-            shortened(pattern),
+            truncate_for_error(pattern),
             "it is invalid, or too large when compiled".to_owned(),
         );
-        SchemaError::new(pointer, Defect::Pattern { pattern, why })
+        SchemaError::new(pointer, SchemaErrorKind::Pattern { pattern, why })
     })
 }
 
 /// The subschemas of the namespace that give some key a rule.
-fn key_parts(
-    survey: &Survey<'_>,
-    of_namespace: &BTreeSet<usize>,
+fn build_rule_tables(
+    graph: &SchemaGraph<'_>,
+    root_subschemas: &BTreeSet<usize>,
     rules: &[KeyRules],
     syntax: Syntax,
-) -> Result<Vec<KeyPart>, SchemaError> {
-    let (mut parts, mut patterns) = (Vec::new(), 0);
-    for subschema in of_namespace.iter().map(|index| &survey.subschemas[*index]) {
-        let edges = || subschema.edges.iter().filter(|edge| !edge.applies.in_place());
+) -> Result<Vec<KeyRuleTable>, SchemaError> {
+    let (mut tables, mut patterns) = (Vec::new(), 0);
+    for subschema in root_subschemas.iter().map(|index| &graph.subschemas[*index]) {
+        let edges = || subschema.edges.iter().filter(|edge| !edge.applies.is_in_place());
         if edges().all(|edge| rules[edge.target] == KeyRules::default()) {
             continue;
         }
@@ -353,11 +354,11 @@ fn key_parts(
             let what = "patternProperties next to x-confman keywords";
             return Err(SchemaError::too_many(&subschema.pointer, what, MAX_PATTERNS));
         }
-        if parts.len() == MAX_SUBSCHEMAS {
+        if tables.len() == MAX_SUBSCHEMAS {
             let what = "subschemas that apply x-confman keywords to keys";
             return Err(SchemaError::too_many(&subschema.pointer, what, MAX_SUBSCHEMAS));
         }
-        let mut part = KeyPart {
+        let mut table = KeyRuleTable {
             named: BTreeMap::new(),
             matching: Vec::new(),
             additional: KeyRules::default(),
@@ -365,15 +366,15 @@ fn key_parts(
         for edge in edges() {
             let rules = rules[edge.target].clone();
             if let Applies::Property(name) = edge.applies {
-                part.named.insert(name.to_owned(), rules);
+                table.named.insert(name.to_owned(), rules);
             } else if let Applies::Matching(pattern) = edge.applies {
-                let pointer = &survey.subschemas[edge.target].pointer;
-                part.matching.push((compile_pattern(pattern, pointer, syntax)?, rules));
+                let pointer = &graph.subschemas[edge.target].pointer;
+                table.matching.push((compile_pattern(pattern, pointer, syntax)?, rules));
             } else if edge.applies == Applies::Additional {
-                part.additional = rules;
+                table.additional = rules;
             }
         }
-        parts.push(part);
+        tables.push(table);
     }
-    Ok(parts)
+    Ok(tables)
 }

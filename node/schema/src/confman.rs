@@ -9,8 +9,8 @@ use jsonschema::{Keyword, ValidationError};
 use serde_json::{Map, Value};
 
 use super::budget::charge;
-use super::error::{Defect, SchemaError, shortened};
-use super::metered::{Metered, Part};
+use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
+use super::metered::{Metered, MeteredNode};
 use super::pointer::join;
 
 /// The keyword that may stand at any value, not only at a key.
@@ -26,7 +26,7 @@ pub(super) const SECRET_REF: &str = "x-confman-secret-ref";
 const SENSITIVE: &str = "x-confman-sensitive";
 
 /// True for every name that is ours or looks like ours: case and `_` do not matter, so that no misspelt one is ignored.
-pub(super) fn is_ours(name: &str) -> bool {
+pub(super) fn is_confman_keyword(name: &str) -> bool {
     name.get(..9)
         .is_some_and(|start| start.to_ascii_lowercase().replace('_', "-") == "x-confman")
 }
@@ -34,35 +34,39 @@ pub(super) fn is_ours(name: &str) -> bool {
 /// The rules that the `x-confman-*` keywords of one subschema give, after a check of every one of them.
 pub(super) fn read_rules(members: &Map<String, Value>, pointer: &str) -> Result<KeyRules, SchemaError> {
     let mut rules = KeyRules::default();
-    for (name, value) in members.iter().filter(|(name, _)| is_ours(name)) {
-        let at = join(pointer, name);
-        let shape = |wanted| {
+    for (name, value) in members.iter().filter(|(name, _)| is_confman_keyword(name)) {
+        let keyword_pointer = join(pointer, name);
+        let shape_error = |wanted| {
             let keyword = name.clone();
-            SchemaError::new(&at, Defect::Shape { keyword, wanted })
+            SchemaError::new(&keyword_pointer, SchemaErrorKind::Shape { keyword, wanted })
         };
-        let mark = || value.as_bool().ok_or_else(|| shape("true or false"));
+        let flag = || value.as_bool().ok_or_else(|| shape_error("true or false"));
         match name.as_str() {
-            ENCRYPTED => rules.encrypted = mark()?,
-            SENSITIVE => rules.sensitive = mark()?,
-            SECRET_REF => rules.secret_ref = mark()?,
-            IMMUTABLE => rules.immutable = mark()?,
+            ENCRYPTED => rules.encrypted = flag()?,
+            SENSITIVE => rules.sensitive = flag()?,
+            SECRET_REF => rules.secret_ref = flag()?,
+            IMMUTABLE => rules.immutable = flag()?,
             DEPRECATED => {
                 let advice = value.as_str().filter(|advice| is_description(advice));
                 rules.deprecated = Some(
                     advice
-                        .ok_or_else(|| shape("a string of 1 to 1024 bytes that says what to use instead"))?
+                        .ok_or_else(|| shape_error("a string of 1 to 1024 bytes that says what to use instead"))?
                         .to_owned(),
                 );
             }
             ROTATION_DAYS => {
                 let days = value.as_u64().and_then(|days| u32::try_from(days).ok());
                 let days = days.filter(|days| (1..=MAX_ROTATION_DAYS).contains(days));
-                rules.rotation_days = Some(days.ok_or_else(|| shape("a whole number of days from 1 to 36500"))?);
+                rules.rotation_days = Some(days.ok_or_else(|| shape_error("a whole number of days from 1 to 36500"))?);
             }
             ALLOWED_VALUES => {
-                read_choices(value).ok_or_else(|| shape("an object of 1 to 500 values, each with its description"))?;
+                read_choices(value)
+                    .ok_or_else(|| shape_error("an object of 1 to 500 values, each with its description"))?;
             }
-            unknown => Err(SchemaError::new(&at, Defect::UnknownKeyword(shortened(unknown))))?,
+            unknown => Err(SchemaError::new(
+                &keyword_pointer,
+                SchemaErrorKind::UnknownKeyword(truncate_for_error(unknown)),
+            ))?,
         }
     }
     Ok(rules)
@@ -90,11 +94,11 @@ fn read_choices(value: &Value) -> Option<BTreeMap<String, String>> {
 }
 
 /// The first `x-confman-*` keyword of a subschema that passes `wanted`.
-pub(super) fn find(members: &Map<String, Value>, wanted: fn(&str) -> bool) -> Option<&str> {
+pub(super) fn find(members: &Map<String, Value>, predicate: fn(&str) -> bool) -> Option<&str> {
     members
         .keys()
         .map(String::as_str)
-        .find(|name| is_ours(name) && wanted(name))
+        .find(|name| is_confman_keyword(name) && predicate(name))
 }
 
 /// `x-confman-allowed-values` as a keyword of the validator. The message of its error is its value as JSON.
@@ -104,7 +108,7 @@ struct AllowedValues {
 }
 
 impl<'i> Keyword<'i, Metered> for AllowedValues {
-    fn validate(&self, instance: Part<'i>) -> Result<(), ValidationError<'i>> {
+    fn validate(&self, instance: MeteredNode<'i>) -> Result<(), ValidationError<'i>> {
         if self.is_valid(instance) {
             return Ok(());
         }
@@ -112,8 +116,8 @@ impl<'i> Keyword<'i, Metered> for AllowedValues {
         Err(ValidationError::custom(&self.json))
     }
 
-    fn is_valid(&self, instance: Part<'i>) -> bool {
-        match instance.look() {
+    fn is_valid(&self, instance: MeteredNode<'i>) -> bool {
+        match instance.read() {
             Value::String(text) => self.choices.contains_key(text),
             // As the value is shown: `0.000001`, and not `1e-6`.
             value @ (Value::Null | Value::Bool(_) | Value::Number(_)) => {

@@ -8,7 +8,7 @@ use confman_core::value::ValueError;
 use jsonschema::{Draft, ReferencingError, Registry, Retrieve, Uri};
 use serde_json::Value;
 
-use super::error::{Defect, SchemaError, shortened};
+use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::pointer::join;
 
 /// Base URI of the schema that is compiled.
@@ -26,22 +26,22 @@ pub(super) struct Document {
 impl Document {
     /// Parses `text`; also returns its canonical form.
     pub(super) fn parse(uri: String, text: &str) -> Result<(Self, String), SchemaError> {
-        let refused = |defect| SchemaError::new("", defect);
+        let error_at_root = |defect| SchemaError::new("", defect);
         if text.len() > MAX_SCHEMA_BYTES_V2 {
-            return Err(refused(Defect::TooLarge { actual: text.len() }));
+            return Err(error_at_root(SchemaErrorKind::TooLarge { actual: text.len() }));
         }
         let canonical = canonical_text(text).map_err(|error| {
             let is_too_deep = matches!(error, ValueError::TooDeep { .. });
-            refused(if is_too_deep {
-                Defect::TooDeep
+            error_at_root(if is_too_deep {
+                SchemaErrorKind::TooDeep
             } else {
-                Defect::Json(error)
+                SchemaErrorKind::Json(error)
             })
         })?;
         let json = serde_json::from_str(&canonical)
-            .map_err(|error| refused(Defect::Json(ValueError::Malformed(error.to_string()))))?;
-        match too_deep(&json, 0) {
-            Some(pointer) => Err(SchemaError::new(pointer, Defect::TooDeep)),
+            .map_err(|error| error_at_root(SchemaErrorKind::Json(ValueError::Malformed(error.to_string()))))?;
+        match find_too_deep(&json, 0) {
+            Some(pointer) => Err(SchemaError::new(pointer, SchemaErrorKind::TooDeep)),
             None => Ok((Self { uri, json }, canonical)),
         }
     }
@@ -52,7 +52,7 @@ impl Document {
     }
 
     /// The document without its top-level `$id`.
-    pub(super) fn anonymous(&self) -> Self {
+    pub(super) fn without_id(&self) -> Self {
         let mut document = self.clone();
         if let Value::Object(members) = &mut document.json {
             members.remove(self.draft().id_keyword());
@@ -62,15 +62,15 @@ impl Document {
 }
 
 /// The pointer of the first part of `value` that is nested too deeply.
-fn too_deep(value: &Value, depth: usize) -> Option<String> {
+fn find_too_deep(value: &Value, depth: usize) -> Option<String> {
     if depth > MAX_SCHEMA_DEPTH {
         return Some(String::new());
     }
     let items = value.as_array().into_iter().flatten().enumerate();
-    let mut in_items = items.filter_map(|(at, item)| too_deep(item, depth + 1).map(|rest| format!("/{at}{rest}")));
+    let mut in_items = items.filter_map(|(at, item)| find_too_deep(item, depth + 1).map(|rest| format!("/{at}{rest}")));
     let members = value.as_object().into_iter().flatten();
     let mut in_members =
-        members.filter_map(|(name, member)| too_deep(member, depth + 1).map(|rest| join("", name) + &rest));
+        members.filter_map(|(name, member)| find_too_deep(member, depth + 1).map(|rest| join("", name) + &rest));
     in_items.next().or_else(|| in_members.next())
 }
 
@@ -94,9 +94,9 @@ fn base_uri_bytes(value: &Value, inherited: usize) -> usize {
 }
 
 /// Fetches nothing. Every other document is `null`, which is no schema, so that a reference to it fails only where it is used.
-pub(super) struct Offline;
+pub(super) struct OfflineRetriever;
 
-impl Retrieve for Offline {
+impl Retrieve for OfflineRetriever {
     fn retrieve(&self, _: &Uri<String>) -> Result<Value, Box<dyn Error + Send + Sync>> {
         Ok(Value::Null)
     }
@@ -116,14 +116,14 @@ pub(super) fn registry(documents: &[Document]) -> Result<Registry<'_>, SchemaErr
         .extend(resources)
         .and_then(|builder| {
             builder
-                .retriever(Offline)
+                .retriever(OfflineRetriever)
                 .retrieve_known_draft_meta_schemas(false)
                 .prepare()
         })
         .map_err(|error| {
             if matches!(error, ReferencingError::UnknownSpecification { .. }) {
-                return SchemaError::new("/$schema", Defect::Dialect);
+                return SchemaError::new("/$schema", SchemaErrorKind::Dialect);
             }
-            SchemaError::new("", Defect::Invalid(shortened(&error.to_string())))
+            SchemaError::new("", SchemaErrorKind::Invalid(truncate_for_error(&error.to_string())))
         })
 }

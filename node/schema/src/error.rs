@@ -5,15 +5,15 @@ use confman_core::value::ValueError;
 
 /// A schema that is not accepted: where and why.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("schema{}: {defect}", place(pointer))]
+#[error("schema{}: {defect}", location_suffix(pointer))]
 pub struct SchemaError {
     /// JSON pointer (RFC 6901) into the schema; empty for the schema as a whole.
     pub pointer: String,
     /// What is wrong there.
-    pub defect: Defect,
+    pub defect: SchemaErrorKind,
 }
 
-fn place(pointer: &str) -> String {
+fn location_suffix(pointer: &str) -> String {
     if pointer.is_empty() {
         String::new()
     } else {
@@ -24,7 +24,7 @@ fn place(pointer: &str) -> String {
 
 /// What is wrong with a schema.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Defect {
+pub enum SchemaErrorKind {
     /// No JSON: malformed, or a member twice.
     #[error("{0}")]
     Json(ValueError),
@@ -105,7 +105,7 @@ const KEYWORDS: &str = "x-confman-allowed-values, x-confman-deprecated, x-confma
 
 impl SchemaError {
     /// A defect at `pointer`.
-    pub(super) fn new(pointer: impl Into<String>, defect: Defect) -> Self {
+    pub(super) fn new(pointer: impl Into<String>, defect: SchemaErrorKind) -> Self {
         Self {
             pointer: pointer.into(),
             defect,
@@ -114,11 +114,11 @@ impl SchemaError {
 
     /// More than `limit` of `what`, at `pointer`.
     pub(super) fn too_many(pointer: impl Into<String>, what: &'static str, limit: usize) -> Self {
-        Self::new(pointer, Defect::TooMany { what, limit })
+        Self::new(pointer, SchemaErrorKind::TooMany { what, limit })
     }
 }
 
 /// At most the first 128 characters.
-pub(super) fn shortened(text: &str) -> String {
+pub(super) fn truncate_for_error(text: &str) -> String {
     text.chars().take(128).collect()
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::budget::{self, Budget, Exhausted, charge};
 use super::compile::CompiledSchema;
-use super::metered::{ERROR_BYTES, Part};
+use super::metered::{ERROR_BYTES, MeteredNode};
 use super::object::NamespaceObject;
 use super::pointer::join;
 
@@ -32,31 +32,31 @@ pub(super) enum Findings {
     /// Each violation.
     Listed(Vec<Finding>),
     /// There is one at least, or it would take too long to know; this says so.
-    Unlisted(Violation),
+    BudgetExceeded(Violation),
 }
 
 /// What all schemas together ask of a key.
-type Rules<'r> = &'r dyn Fn(&str) -> KeyRules;
+type RuleLookup<'r> = &'r dyn Fn(&str) -> KeyRules;
 
 /// Judges `object`.
-pub(super) fn find(schema: &CompiledSchema, object: &NamespaceObject, rules: Rules<'_>) -> Findings {
-    find_within(Budget::Quick, schema, object, rules)
-        .or_else(|_| find_within(Budget::Full, schema, object, rules))
-        .unwrap_or_else(|why| Findings::Unlisted(too_large(why)))
+pub(super) fn validate(schema: &CompiledSchema, object: &NamespaceObject, rules: RuleLookup<'_>) -> Findings {
+    validate_within(Budget::Quick, schema, object, rules)
+        .or_else(|_| validate_within(Budget::Full, schema, object, rules))
+        .unwrap_or_else(|why| Findings::BudgetExceeded(too_large_violation(why)))
 }
 
-/// True if [`find`] takes next to no time.
-pub(super) fn is_quick(schema: &CompiledSchema, object: &NamespaceObject, rules: Rules<'_>) -> bool {
-    find_within(Budget::Quick, schema, object, rules).is_ok()
+/// True if [`validate`] takes next to no time.
+pub(super) fn is_quick(schema: &CompiledSchema, object: &NamespaceObject, rules: RuleLookup<'_>) -> bool {
+    validate_within(Budget::Quick, schema, object, rules).is_ok()
 }
 
-fn find_within(
+fn validate_within(
     budget: Budget,
     schema: &CompiledSchema,
     object: &NamespaceObject,
-    rules: Rules<'_>,
+    rules: RuleLookup<'_>,
 ) -> Result<Findings, &'static str> {
-    let (validator, root) = (schema.validator(), Part::root(object.json()));
+    let (validator, root) = (schema.validator(), MeteredNode::root(object.json()));
     let is_valid = budget.run(|| validator.is_valid(root)).map_err(|Exhausted| {
         "the values are too large to validate against this schema; long strings under repetitions like {900} cost most"
     })?;
@@ -64,13 +64,13 @@ fn find_within(
         return Ok(Findings::None);
     }
     let found = budget.run(|| {
-        budget::start_listing();
-        let (mut of_keys, mut found) = (BTreeMap::new(), Vec::new());
+        budget::start_collecting_errors();
+        let (mut rules_by_key, mut found) = (BTreeMap::new(), Vec::new());
         for error in validator.iter_errors(root) {
-            let key = key_of(error.instance_path().as_str());
-            let of_key = || key.as_deref().map(rules).unwrap_or_default();
-            let rules = of_keys.entry(key.clone()).or_insert_with(of_key);
-            found.extend(translate(object, key.as_deref(), rules, &error));
+            let key = key_from_pointer(error.instance_path().as_str());
+            let look_up_rules = || key.as_deref().map(rules).unwrap_or_default();
+            let rules = rules_by_key.entry(key.clone()).or_insert_with(look_up_rules);
+            found.extend(to_findings(object, key.as_deref(), rules, &error));
         }
         found
     });
@@ -82,7 +82,7 @@ fn find_within(
     })
 }
 
-fn too_large(message: &str) -> Violation {
+fn too_large_violation(message: &str) -> Violation {
     Violation {
         pointer: String::new(),
         keyword: TOO_LARGE.to_owned(),
@@ -92,7 +92,7 @@ fn too_large(message: &str) -> Violation {
 }
 
 /// The findings of one error in `key`; several where it names several properties, none where a reference stands for the value.
-fn translate(
+fn to_findings(
     object: &NamespaceObject,
     key: Option<&str>,
     rules: &KeyRules,
@@ -101,17 +101,17 @@ fn translate(
     let pointer = error.instance_path().as_str();
     if let Some((_, form)) = key.and_then(|key| object.get(key)) {
         let is_about_shape = !matches!(error.kind(), ValidationErrorKind::FalseSchema);
-        if is_about_shape && form.stands_in_under(rules) {
+        if is_about_shape && form.is_placeholder(rules) {
             return Vec::new();
         }
     }
     let keyword = keyword(error);
-    let value = is_about_value(error).then(|| {
+    let value = identity_includes_value(error).then(|| {
         let text = canonical_json(&offending_value(object, error));
         charge(text.len() as u64);
         Digest::of(text.as_bytes())
     });
-    let faults = match unexpected(object, error) {
+    let faults = match unexpected_properties(object, error) {
         Some(names) => {
             let fault = |name: &String| {
                 (
@@ -127,7 +127,7 @@ fn translate(
         let (rule, choices) = (error.schema_path().as_str(), choices(error));
         charge(ERROR_BYTES * (1 + choices.len() as u64) + (pointer.len() + rule.len() + message.len()) as u64);
         let identity = Digest::of_canonical(&(&pointer, rule, &message, value));
-        let violation = violation(&pointer, &keyword, message, choices, rules);
+        let violation = build_violation(&pointer, &keyword, message, choices, rules);
         Finding { identity, violation }
     };
     faults.into_iter().map(finding).collect()
@@ -141,7 +141,7 @@ fn offending_value<'o>(object: &'o NamespaceObject, error: &ValidationError<'_>)
 }
 
 /// The properties that an error names as unexpected. Where a schema allows none at all, the validator names none.
-fn unexpected(object: &NamespaceObject, error: &ValidationError<'_>) -> Option<Vec<String>> {
+fn unexpected_properties(object: &NamespaceObject, error: &ValidationError<'_>) -> Option<Vec<String>> {
     if let ValidationErrorKind::AdditionalProperties { unexpected }
     | ValidationErrorKind::UnevaluatedProperties { unexpected } = error.kind()
     {
@@ -156,15 +156,15 @@ fn unexpected(object: &NamespaceObject, error: &ValidationError<'_>) -> Option<V
 
 /// True for `additionalProperties: false` beside no other keyword for properties.
 fn allows_no_property(error: &ValidationError<'_>) -> bool {
-    let place = error.schema_path().as_str().strip_suffix("/additionalProperties");
+    let parent = error.schema_path().as_str().strip_suffix("/additionalProperties");
     // Not a property of that name whose schema is false.
-    let is_property = place.is_some_and(|place| place.ends_with("/properties"))
+    let is_property = parent.is_some_and(|parent| parent.ends_with("/properties"))
         && error.instance_path().as_str().ends_with("/additionalProperties");
-    matches!(error.kind(), ValidationErrorKind::FalseSchema) && place.is_some() && !is_property
+    matches!(error.kind(), ValidationErrorKind::FalseSchema) && parent.is_some() && !is_property
 }
 
 /// The violation as people see it: cut to its limits, and without what would tell a hidden value.
-fn violation(
+fn build_violation(
     pointer: &str,
     keyword: &str,
     message: String,
@@ -179,15 +179,15 @@ fn violation(
         Some(_) | None => (pointer.to_owned(), message),
     };
     Violation {
-        pointer: cut(pointer),
+        pointer: truncate_text(pointer),
         keyword: keyword.to_owned(),
-        message: cut(message),
+        message: truncate_text(message),
         choices,
     }
 }
 
 /// At most [`MAX_VIOLATION_TEXT_BYTES`], on a whole character.
-fn cut(mut text: String) -> String {
+fn truncate_text(mut text: String) -> String {
     if text.len() > MAX_VIOLATION_TEXT_BYTES {
         let end = '…';
         text.truncate(text.floor_char_boundary(MAX_VIOLATION_TEXT_BYTES - end.len_utf8()));
@@ -197,14 +197,14 @@ fn cut(mut text: String) -> String {
 }
 
 /// First token of a pointer, unescaped; none for the namespace.
-fn key_of(pointer: &str) -> Option<String> {
+fn key_from_pointer(pointer: &str) -> Option<String> {
     let token = pointer.strip_prefix('/')?.split('/').next()?;
     Some(token.replace("~1", "/").replace("~0", "~"))
 }
 
 /// Whether another value at the same place would be another violation. Not for the namespace as a whole, which changes
 /// with every change, and not where the fault is named exactly: a property too many or one that is missing.
-fn is_about_value(error: &ValidationError<'_>) -> bool {
+fn identity_includes_value(error: &ValidationError<'_>) -> bool {
     let names_fault = matches!(
         error.kind(),
         ValidationErrorKind::Required { .. }
@@ -244,10 +244,10 @@ fn message(error: &ValidationError<'_>) -> String {
     match error.kind() {
         ValidationErrorKind::Required { property } => format!("{property} is required"),
         ValidationErrorKind::Type { kind } => match kind {
-            TypeKind::Single(wanted) => format!("is not of type {wanted}"),
-            TypeKind::Multiple(wanted) => {
-                let wanted: Vec<_> = wanted.iter().map(|wanted| wanted.to_string()).collect();
-                format!("is not of type {}", wanted.join(" or "))
+            TypeKind::Single(expected) => format!("is not of type {expected}"),
+            TypeKind::Multiple(expected) => {
+                let expected: Vec<_> = expected.iter().map(|expected| expected.to_string()).collect();
+                format!("is not of type {}", expected.join(" or "))
             }
         },
         ValidationErrorKind::Pattern { pattern } => format!("does not match {pattern:?}"),

@@ -1,4 +1,4 @@
-//! Copies a schema with a [`Toll`] on each subschema that works without looking at the value, and bounds the compiler's work.
+//! Copies a schema with a [`Surcharge`] on each subschema that works without looking at the value, and bounds the compiler's work.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -9,16 +9,16 @@ use serde_json::{Map, Value, json};
 use super::budget::charge;
 use super::documents::Document;
 use super::measure::{footprint, pattern_steps};
-use super::metered::{Metered, Part, Toll};
-use super::pointer::encoded;
-use super::survey::{Subschema, Survey};
+use super::metered::{Metered, MeteredNode, Surcharge};
+use super::pointer::encode_fragment;
+use super::subschemas::{SchemaGraph, Subschema};
 
 /// A keyword that does nothing but charge its value whenever it is compiled.
-pub(super) const COMPILE_TOLL: &str = "\0x-confman-compile";
+pub(super) const COMPILE_COST_KEYWORD: &str = "\0x-confman-compile";
 /// Steps of compiling one subschema, or of following one edge for `unevaluatedProperties`; mostly bytes that are kept.
 const COMPILE_STEPS: u64 = 200;
 /// Keywords whose errors copy their value.
-const QUOTED: [&str; 6] = [
+const QUOTED_KEYWORDS: [&str; 6] = [
     "const",
     "dependencies",
     "dependentRequired",
@@ -32,7 +32,7 @@ const FREE_QUOTED_BYTES: u64 = 512;
 /// What each subschema costs.
 pub(super) struct Costs {
     /// By the address of the subschema: its toll, if it needs one, and the steps of compiling it.
-    subschemas: BTreeMap<*const Value, (Option<Toll>, u64)>,
+    subschemas: BTreeMap<*const Value, (Option<Surcharge>, u64)>,
     /// The validator compiles a subschema once for each sequence of resources that leads to it.
     compiles_repeatedly: bool,
     advice_bytes: u64,
@@ -40,23 +40,23 @@ pub(super) struct Costs {
 
 impl Costs {
     /// Of a surveyed schema whose subschemas are listed in `leaves_first`, each before those that apply it.
-    pub(super) fn of(survey: &Survey<'_>, leaves_first: &[usize]) -> Self {
+    pub(super) fn new(graph: &SchemaGraph<'_>, leaves_first: &[usize]) -> Self {
         // Of each subschema and all that it applies to the same value, with every reference expanded: the edges, and the
         // steps of `patternProperties`.
-        let mut expanded = vec![(0_u64, 0_u64); survey.subschemas.len()];
+        let mut expanded = vec![(0_u64, 0_u64); graph.subschemas.len()];
         let mut subschemas = BTreeMap::new();
         for &index in leaves_first {
-            let subschema = &survey.subschemas[index];
-            let mut toll = own_toll(subschema);
-            let own = (1 + subschema.edges.len() as u64, toll.per_name_byte);
-            let (edges, name_steps) = subschema.in_place().fold(own, |sum, target| {
+            let subschema = &graph.subschemas[index];
+            let mut surcharge = own_surcharge(subschema);
+            let own = (1 + subschema.edges.len() as u64, surcharge.per_name_byte);
+            let (edges, name_steps) = subschema.in_place_targets().fold(own, |sum, target| {
                 let (edges, name_steps) = expanded[target];
                 (sum.0.saturating_add(edges), sum.1.saturating_add(name_steps))
             });
             expanded[index] = (edges, name_steps);
             // The compiler expands references for these keywords: to see what is evaluated, and to tell alternatives apart.
             let steps_per_edge = if subschema.has_unevaluated() {
-                toll.per_name_byte = name_steps;
+                surcharge.per_name_byte = name_steps;
                 COMPILE_STEPS
             } else {
                 4 * u64::from(
@@ -66,26 +66,27 @@ impl Costs {
                 )
             };
             // It pays for the subschemas that cannot carry a keyword.
-            let children = subschema.edges.iter().map(|edge| &survey.subschemas[edge.target]);
+            let children = subschema.edges.iter().map(|edge| &graph.subschemas[edge.target]);
             let bare = children.filter(|child| child.json.is_boolean() || child.is_bare_reference());
             let own_steps = COMPILE_STEPS * (1 + bare.count() as u64);
             let compile_steps = edges.saturating_mul(steps_per_edge).saturating_add(own_steps);
-            let is_free =
-                subschema.edges.is_empty() && toll.per_text_byte == 0 && toll.quoted_bytes <= FREE_QUOTED_BYTES;
+            let is_free = subschema.edges.is_empty()
+                && surcharge.per_text_byte == 0
+                && surcharge.quoted_bytes <= FREE_QUOTED_BYTES;
             subschemas.insert(
                 std::ptr::from_ref(subschema.json),
-                ((!is_free).then_some(toll), compile_steps),
+                ((!is_free).then_some(surcharge), compile_steps),
             );
         }
         // Each subschema may inherit all advice of `x-confman-deprecated`.
-        let advice = survey
+        let advice = graph
             .subschemas
             .iter()
             .filter_map(|subschema| subschema.rules.deprecated.as_ref());
         Self {
-            advice_bytes: (advice.map(String::len).sum::<usize>() as u64) * survey.subschemas.len() as u64,
+            advice_bytes: (advice.map(String::len).sum::<usize>() as u64) * graph.subschemas.len() as u64,
             subschemas,
-            compiles_repeatedly: survey.has_several_resources(),
+            compiles_repeatedly: graph.has_several_resources(),
         }
     }
 
@@ -101,41 +102,44 @@ impl Costs {
     pub(super) fn instrument(&self, document: &Document, encodes_references: bool) -> Document {
         Document {
             uri: document.uri.clone(),
-            json: self.copy(&document.json, encodes_references),
+            json: self.instrument_value(&document.json, encodes_references),
         }
     }
 
-    fn copy(&self, value: &Value, encodes_references: bool) -> Value {
+    fn instrument_value(&self, value: &Value, encodes_references: bool) -> Value {
         match value {
             Value::Object(members) => {
                 let members = members
                     .iter()
-                    .map(|(name, member)| (name.clone(), self.copy(member, encodes_references)));
+                    .map(|(name, member)| (name.clone(), self.instrument_value(member, encodes_references)));
                 let mut members: Map<_, _> = members.collect();
-                if let Some((toll, compile_steps)) = self.subschemas.get(&std::ptr::from_ref(value)) {
-                    if let Some(toll) = toll {
-                        add_toll(&mut members, *toll);
+                if let Some((surcharge, compile_steps)) = self.subschemas.get(&std::ptr::from_ref(value)) {
+                    if let Some(surcharge) = surcharge {
+                        add_surcharge(&mut members, *surcharge);
                     }
                     if let (Some(Value::String(reference)), true) = (members.get_mut("$ref"), encodes_references) {
-                        *reference = encoded(reference);
+                        *reference = encode_fragment(reference);
                     }
                     if self.compiles_repeatedly {
-                        members.insert(COMPILE_TOLL.to_owned(), Value::from(*compile_steps));
+                        members.insert(COMPILE_COST_KEYWORD.to_owned(), Value::from(*compile_steps));
                     }
                 }
                 Value::Object(members)
             }
-            Value::Array(items) => items.iter().map(|item| self.copy(item, encodes_references)).collect(),
+            Value::Array(items) => items
+                .iter()
+                .map(|item| self.instrument_value(item, encodes_references))
+                .collect(),
             Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.clone(),
         }
     }
 }
 
-fn own_toll(subschema: &Subschema<'_>) -> Toll {
-    let quoted = QUOTED.iter().filter_map(|keyword| subschema.json.get(keyword));
+fn own_surcharge(subschema: &Subschema<'_>) -> Surcharge {
+    let quoted = QUOTED_KEYWORDS.iter().filter_map(|keyword| subschema.json.get(keyword));
     let name_steps = subschema.name_patterns().map(|(pattern, _)| pattern_steps(pattern));
-    Toll {
-        steps: 1 + subschema.in_place().count() as u64,
+    Surcharge {
+        steps: 1 + subschema.in_place_targets().count() as u64,
         per_text_byte: subschema.pattern().map_or(0, pattern_steps),
         per_name_byte: name_steps.fold(0, u64::saturating_add),
         quoted_bytes: quoted.map(footprint).sum(),
@@ -143,7 +147,7 @@ fn own_toll(subschema: &Subschema<'_>) -> Toll {
 }
 
 /// The toll takes the place of `enum`; the subschema's own one moves to the end of `allOf`.
-fn add_toll(members: &mut Map<String, Value>, toll: Toll) {
+fn add_surcharge(members: &mut Map<String, Value>, surcharge: Surcharge) {
     if let Some(own) = members.get("enum") {
         let (is_list, own) = (own.is_array(), json!({ "enum": own }));
         match members.get_mut("allOf") {
@@ -153,28 +157,28 @@ fn add_toll(members: &mut Map<String, Value>, toll: Toll) {
             Some(_) | None => return,
         }
     }
-    members.insert("enum".to_owned(), json!([toll.to_json()]));
+    members.insert("enum".to_owned(), json!([surcharge.to_json()]));
 }
 
 /// A keyword that every value satisfies.
 pub(super) struct Annotation;
 
 impl<'i> Keyword<'i, Metered> for Annotation {
-    fn validate(&self, _: Part<'i>) -> Result<(), ValidationError<'i>> {
+    fn validate(&self, _: MeteredNode<'i>) -> Result<(), ValidationError<'i>> {
         Ok(())
     }
 
-    fn is_valid(&self, _: Part<'i>) -> bool {
+    fn is_valid(&self, _: MeteredNode<'i>) -> bool {
         true
     }
 }
 
 /// Counts how often each subschema was compiled, by its address.
 #[derive(Default)]
-pub(super) struct Compilations(Mutex<BTreeMap<usize, u64>>);
+pub(super) struct CompileCounter(Mutex<BTreeMap<usize, u64>>);
 
-impl Compilations {
-    /// Charges the `steps` of [`COMPILE_TOLL`] in `subschema`. The compiler searches all earlier copies of it, so each costs more.
+impl CompileCounter {
+    /// Charges the `steps` of [`COMPILE_COST_KEYWORD`] in `subschema`. The compiler searches all earlier copies of it, so each costs more.
     pub(super) fn charge(&self, subschema: &Map<String, Value>, steps: &Value) {
         let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let count = counts.entry(std::ptr::from_ref(subschema).addr()).or_default();

@@ -26,19 +26,19 @@ pub(super) fn pattern_steps(pattern: &str) -> u64 {
     // Of each open group what is done, and its last part, which a repetition may multiply.
     let mut groups = vec![(0_u64, 0_u64)];
     let mut rest = pattern.chars();
-    while let Some(letter) = rest.next() {
-        let last = match letter {
+    while let Some(character) = rest.next() {
+        let last = match character {
             '(' => {
                 groups.push((0, 0));
                 continue;
             }
             ')' if groups.len() > 1 => groups.pop().map_or(0, |(done, last)| done.saturating_add(last)),
             '{' => {
-                let (times, behind) = rest.as_str().split_once('}').unwrap_or_default();
-                let most = times.rsplit(',').find_map(|count| count.trim().parse::<u64>().ok());
-                if let (Some(most), Some((_, last))) = (most, groups.last_mut()) {
-                    *last = last.saturating_mul(most.max(1));
-                    rest = behind.chars();
+                let (times, remainder) = rest.as_str().split_once('}').unwrap_or_default();
+                let max_count = times.rsplit(',').find_map(|count| count.trim().parse::<u64>().ok());
+                if let (Some(max_count), Some((_, last))) = (max_count, groups.last_mut()) {
+                    *last = last.saturating_mul(max_count.max(1));
+                    rest = remainder.chars();
                     continue;
                 }
                 1
@@ -47,11 +47,11 @@ pub(super) fn pattern_steps(pattern: &str) -> u64 {
             '[' => {
                 let mut is_escaped = false;
                 // The whole class is one place.
-                for letter in rest.by_ref() {
-                    if letter == ']' && !is_escaped {
+                for character in rest.by_ref() {
+                    if character == ']' && !is_escaped {
                         break;
                     }
-                    is_escaped = letter == '\\' && !is_escaped;
+                    is_escaped = character == '\\' && !is_escaped;
                 }
                 1
             }
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_counted_repetition_counts_as_often_as_it_repeats() {
+    fn counted_repetition_multiplies_pattern_steps() {
         for (pattern, steps) in [
             ("", 0),
             ("abc", 3),

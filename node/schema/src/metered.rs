@@ -6,15 +6,15 @@ use jsonschema::JsonType;
 use jsonschema::json::{Array, Json, Node, NodeIdentity, Object, SerdeJson, cmp, unique};
 use serde_json::{Map, Number, Value, json};
 
-use super::budget::{charge, charge_if_listing, check_stack};
+use super::budget::{charge, charge_if_collecting, check_stack};
 use super::measure::footprint;
 
 /// Bytes that are compared, hashed or scanned in one step.
 const BYTES_PER_STEP: u64 = 32;
 /// Memory of one error, without its path.
 pub(super) const ERROR_BYTES: u64 = 192;
-/// First item of a [`Toll`] as JSON.
-const TOLL: &str = "\0x-confman-toll";
+/// First item of a [`Surcharge`] as JSON.
+const SURCHARGE_TAG: &str = "\0x-confman-toll";
 
 /// What a subschema costs beyond its looks at the value.
 ///
@@ -22,7 +22,7 @@ const TOLL: &str = "\0x-confman-toll";
 /// failure. But it asks the value whether it equals an item of `enum` before anything that is expensive. So a toll travels
 /// as `"enum": [toll]`, and every value pays it and says that it is equal.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Toll {
+pub(super) struct Surcharge {
     pub(super) steps: u64,
     /// Steps of `pattern` for each byte of a string.
     pub(super) per_text_byte: u64,
@@ -32,10 +32,10 @@ pub(super) struct Toll {
     pub(super) quoted_bytes: u64,
 }
 
-impl Toll {
+impl Surcharge {
     pub(super) fn to_json(self) -> Value {
         json!([
-            TOLL,
+            SURCHARGE_TAG,
             self.steps,
             self.per_text_byte,
             self.per_name_byte,
@@ -47,7 +47,7 @@ impl Toll {
         let [Value::String(tag), steps, text, name, quoted] = json.as_array()?.as_slice() else {
             return None;
         };
-        (tag == TOLL).then_some(Self {
+        (tag == SURCHARGE_TAG).then_some(Self {
             steps: steps.as_u64()?,
             per_text_byte: text.as_u64()?,
             per_name_byte: name.as_u64()?,
@@ -55,10 +55,10 @@ impl Toll {
         })
     }
 
-    fn pay(self, value: &Value) {
+    fn charge_for(self, value: &Value) {
         check_stack();
         charge(self.steps);
-        charge_if_listing(self.quoted_bytes);
+        charge_if_collecting(self.quoted_bytes);
         if let Value::String(text) = value {
             charge(self.per_text_byte.saturating_mul(text.len() as u64));
         } else if let (Value::Object(members), 1..) = (value, self.per_name_byte) {
@@ -72,7 +72,7 @@ impl Toll {
 pub(super) struct Metered;
 
 /// A part of the value that is validated.
-pub(super) struct Part<'a, T: ?Sized = Value> {
+pub(super) struct MeteredNode<'a, T: ?Sized = Value> {
     json: &'a T,
     /// Length of its JSON pointer, which each error about it holds.
     path_bytes: usize,
@@ -80,15 +80,15 @@ pub(super) struct Part<'a, T: ?Sized = Value> {
     is_name: bool,
 }
 
-impl<T: ?Sized> Clone for Part<'_, T> {
+impl<T: ?Sized> Clone for MeteredNode<'_, T> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<T: ?Sized> Copy for Part<'_, T> {}
+impl<T: ?Sized> Copy for MeteredNode<'_, T> {}
 
-impl<'a, T: ?Sized> Part<'a, T> {
+impl<'a, T: ?Sized> MeteredNode<'a, T> {
     pub(super) fn root(json: &'a T) -> Self {
         Self {
             json,
@@ -97,8 +97,8 @@ impl<'a, T: ?Sized> Part<'a, T> {
         }
     }
 
-    fn with<U: ?Sized>(&self, json: &'a U, token_bytes: usize) -> Part<'a, U> {
-        Part {
+    fn child<U: ?Sized>(&self, json: &'a U, token_bytes: usize) -> MeteredNode<'a, U> {
+        MeteredNode {
             json,
             path_bytes: self.path_bytes + token_bytes,
             is_name: false,
@@ -106,18 +106,18 @@ impl<'a, T: ?Sized> Part<'a, T> {
     }
 
     /// The JSON, for one step.
-    pub(super) fn look(&self) -> &'a T {
+    pub(super) fn read(&self) -> &'a T {
         charge(1);
         self.json
     }
 }
 
-fn charge_reading(bytes: usize) {
+fn charge_bytes_read(bytes: usize) {
     charge(1 + bytes as u64 / BYTES_PER_STEP);
 }
 
 impl Json for Metered {
-    type Node<'a> = Part<'a>;
+    type Node<'a> = MeteredNode<'a>;
     type PreparedKey = String;
     type StringBuffer = ();
 
@@ -128,9 +128,9 @@ impl Json for Metered {
         key.to_owned()
     }
 
-    fn with_string_node<T>(buffer: &mut (), name: &str, f: impl FnOnce(Part<'_>) -> T) -> T {
+    fn with_string_node<T>(buffer: &mut (), name: &str, f: impl FnOnce(MeteredNode<'_>) -> T) -> T {
         SerdeJson::with_string_node(buffer, name, |json| {
-            f(Part {
+            f(MeteredNode {
                 json,
                 path_bytes: name.len(),
                 is_name: true,
@@ -139,46 +139,46 @@ impl Json for Metered {
     }
 }
 
-impl<'a> Node<'a, Metered> for Part<'a> {
-    type Object = Part<'a, Map<String, Value>>;
-    type Array = Part<'a, [Value]>;
+impl<'a> Node<'a, Metered> for MeteredNode<'a> {
+    type Object = MeteredNode<'a, Map<String, Value>>;
+    type Array = MeteredNode<'a, [Value]>;
     type Number = &'a Number;
 
     fn as_object(&self) -> Option<Self::Object> {
-        let members = self.look().as_object()?;
+        let members = self.read().as_object()?;
         check_stack();
-        Some(self.with(members, 0))
+        Some(self.child(members, 0))
     }
 
     fn as_array(&self) -> Option<Self::Array> {
-        Some(self.with(self.look().as_array()?.as_slice(), 0))
+        Some(self.child(self.read().as_array()?.as_slice(), 0))
     }
 
     fn as_string(&self) -> Option<Cow<'a, str>> {
         let text = self.json.as_str();
-        charge_reading(text.map_or(0, str::len));
+        charge_bytes_read(text.map_or(0, str::len));
         text.map(Cow::Borrowed)
     }
 
     fn as_number(&self) -> Option<&'a Number> {
-        self.look().as_number()
+        self.read().as_number()
     }
 
     fn as_boolean(&self) -> Option<bool> {
-        self.look().as_bool()
+        self.read().as_bool()
     }
 
     fn is_null(&self) -> bool {
-        self.look().is_null()
+        self.read().is_null()
     }
 
     fn json_type(&self) -> JsonType {
-        Node::<SerdeJson>::json_type(&self.look())
+        Node::<SerdeJson>::json_type(&self.read())
     }
 
     fn equals_value(&self, expected: &Value) -> bool {
-        if let Some(toll) = Toll::from_json(expected) {
-            toll.pay(self.json);
+        if let Some(surcharge) = Surcharge::from_json(expected) {
+            surcharge.charge_for(self.json);
             return true;
         }
         charge(footprint(expected) / BYTES_PER_STEP);
@@ -193,12 +193,12 @@ impl<'a> Node<'a, Metered> for Part<'a> {
     }
 
     fn identity(&self) -> Option<NodeIdentity> {
-        Node::<SerdeJson>::identity(&self.look())
+        Node::<SerdeJson>::identity(&self.read())
     }
 }
 
-impl<'a> Object<'a, Metered> for Part<'a, Map<String, Value>> {
-    type Node = Part<'a>;
+impl<'a> Object<'a, Metered> for MeteredNode<'a, Map<String, Value>> {
+    type Node = MeteredNode<'a>;
     type MemberName = &'a str;
     type MembersIter = Members<'a>;
 
@@ -206,33 +206,33 @@ impl<'a> Object<'a, Metered> for Part<'a, Map<String, Value>> {
         self.json.len()
     }
 
-    fn get(&self, name: &String) -> Option<Part<'a>> {
-        charge_reading(name.len());
-        Some(self.with(self.json.get(name)?, 1 + name.len()))
+    fn get(&self, name: &String) -> Option<MeteredNode<'a>> {
+        charge_bytes_read(name.len());
+        Some(self.child(self.json.get(name)?, 1 + name.len()))
     }
 
     fn members(&self) -> Members<'a> {
-        Members(self.with(&(), 1), self.json.iter())
+        Members(self.child(&(), 1), self.json.iter())
     }
 }
 
 /// The members of an object.
-pub(super) struct Members<'a>(Part<'a, ()>, serde_json::map::Iter<'a>);
+pub(super) struct Members<'a>(MeteredNode<'a, ()>, serde_json::map::Iter<'a>);
 
 impl<'a> Iterator for Members<'a> {
-    type Item = (&'a str, Part<'a>);
+    type Item = (&'a str, MeteredNode<'a>);
 
     fn next(&mut self) -> Option<Self::Item> {
         let (name, member) = self.1.next()?;
-        charge_reading(name.len());
+        charge_bytes_read(name.len());
         // An error about unexpected properties copies their names.
-        charge_if_listing(BYTES_PER_STEP + name.len() as u64);
-        Some((name, self.0.with(member, name.len())))
+        charge_if_collecting(BYTES_PER_STEP + name.len() as u64);
+        Some((name, self.0.child(member, name.len())))
     }
 }
 
-impl<'a> Array<'a, Metered> for Part<'a, [Value]> {
-    type Node = Part<'a>;
+impl<'a> Array<'a, Metered> for MeteredNode<'a, [Value]> {
+    type Node = MeteredNode<'a>;
     type ElementsIter = Items<'a>;
 
     fn len(&self) -> usize {
@@ -241,7 +241,7 @@ impl<'a> Array<'a, Metered> for Part<'a, [Value]> {
 
     fn elements(&self) -> Items<'a> {
         check_stack();
-        Items(self.with(&(), "/999999".len()), self.json.iter())
+        Items(self.child(&(), "/999999".len()), self.json.iter())
     }
 
     fn is_unique(&self) -> bool {
@@ -251,13 +251,13 @@ impl<'a> Array<'a, Metered> for Part<'a, [Value]> {
 }
 
 /// The items of an array.
-pub(super) struct Items<'a>(Part<'a, ()>, std::slice::Iter<'a, Value>);
+pub(super) struct Items<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, Value>);
 
 impl<'a> Iterator for Items<'a> {
-    type Item = Part<'a>;
+    type Item = MeteredNode<'a>;
 
-    fn next(&mut self) -> Option<Part<'a>> {
+    fn next(&mut self) -> Option<MeteredNode<'a>> {
         charge(1);
-        Some(self.0.with(self.1.next()?, 0))
+        Some(self.0.child(self.1.next()?, 0))
     }
 }

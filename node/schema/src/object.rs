@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 /// What the JSON of a key stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Form {
+pub enum ValueForm {
     /// The value itself.
     Plain(ValueType),
     /// A reference to a secret; the JSON is its text.
@@ -20,19 +20,19 @@ pub enum Form {
 
 /// The value of one key as the schemas see it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Held {
+pub struct SchemaValue {
     /// The value as JSON: bytes as a base64 text, a reference as its text.
     pub json: Value,
     /// What it stands for.
-    pub form: Form,
+    pub form: ValueForm,
 }
 
-impl Held {
+impl SchemaValue {
     /// An open value, a reference, or a value that stays sealed.
     ///
     /// # Panics
     /// If the value is not canonical; its constructors exclude that.
-    pub fn of(value: &ConfigValue) -> Self {
+    pub fn from_value(value: &ConfigValue) -> Self {
         if value.is_sealed() {
             return Self::sealed(&value.digest().to_string());
         }
@@ -45,7 +45,7 @@ impl Held {
         };
         Self {
             json,
-            form: Form::Plain(value.value_type()),
+            form: ValueForm::Plain(value.value_type()),
         }
     }
 
@@ -53,7 +53,7 @@ impl Held {
     pub fn reference(text: &str) -> Self {
         Self {
             json: Value::from(text),
-            form: Form::Reference,
+            form: ValueForm::Reference,
         }
     }
 
@@ -61,15 +61,15 @@ impl Held {
     pub fn sealed(identity: &str) -> Self {
         Self {
             json: Value::from(identity),
-            form: Form::Sealed,
+            form: ValueForm::Sealed,
         }
     }
 }
 
-impl Form {
+impl ValueForm {
     /// True where the JSON only stands for the value, so that its shape says nothing of the value's. A reference does
     /// so at keys that hold secrets; elsewhere its text is the value.
-    pub(super) fn stands_in_under(self, rules: &KeyRules) -> bool {
+    pub(super) fn is_placeholder(self, rules: &KeyRules) -> bool {
         match self {
             Self::Plain(_) => false,
             Self::Reference => rules.secret_ref || rules.encrypted,
@@ -81,7 +81,7 @@ impl Form {
 /// The keys of a namespace with their values. Each schema judges this object.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamespaceObject {
-    forms: BTreeMap<String, Form>,
+    forms: BTreeMap<String, ValueForm>,
     json: Value,
 }
 
@@ -96,10 +96,10 @@ impl Default for NamespaceObject {
 
 impl NamespaceObject {
     /// Sets a key.
-    pub fn set(&mut self, key: &ConfigKey, held: Held) {
+    pub fn set(&mut self, key: &ConfigKey, value: SchemaValue) {
         if let Value::Object(members) = &mut self.json {
-            members.insert(key.to_string(), held.json);
-            self.forms.insert(key.to_string(), held.form);
+            members.insert(key.to_string(), value.json);
+            self.forms.insert(key.to_string(), value.form);
         }
     }
 
@@ -112,28 +112,28 @@ impl NamespaceObject {
     }
 
     /// Sets or removes a key, and returns what it held.
-    pub fn replace(&mut self, key: &ConfigKey, held: Option<Held>) -> Option<Held> {
+    pub fn replace(&mut self, key: &ConfigKey, value: Option<SchemaValue>) -> Option<SchemaValue> {
         let members = self.json.as_object_mut()?;
         let previous = members.remove(key.as_str()).zip(self.forms.remove(key.as_str()));
-        if let Some(held) = held {
-            self.set(key, held);
+        if let Some(value) = value {
+            self.set(key, value);
         }
-        previous.map(|(json, form)| Held { json, form })
+        previous.map(|(json, form)| SchemaValue { json, form })
     }
 
     /// This object after `key` became `held`, or was deleted.
     #[must_use]
-    pub fn after(&self, key: &ConfigKey, held: Option<Held>) -> Self {
-        self.after_all([(key, held)])
+    pub fn with_change(&self, key: &ConfigKey, value: Option<SchemaValue>) -> Self {
+        self.with_changes([(key, value)])
     }
 
     /// This object after each key became its value, or was deleted.
     #[must_use]
-    pub fn after_all<'k>(&self, changes: impl IntoIterator<Item = (&'k ConfigKey, Option<Held>)>) -> Self {
+    pub fn with_changes<'k>(&self, changes: impl IntoIterator<Item = (&'k ConfigKey, Option<SchemaValue>)>) -> Self {
         let mut after = self.clone();
-        for (key, held) in changes {
-            match held {
-                Some(held) => after.set(key, held),
+        for (key, value) in changes {
+            match value {
+                Some(value) => after.set(key, value),
                 None => after.remove(key),
             }
         }
@@ -146,22 +146,22 @@ impl NamespaceObject {
     }
 
     /// Keys and values.
-    pub(super) fn entries(&self) -> impl Iterator<Item = (&str, &Value, Form)> {
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&str, &Value, ValueForm)> {
         let forms = self.forms.iter();
         forms.filter_map(|(key, form)| Some((key.as_str(), self.json.get(key)?, *form)))
     }
 
     /// The value of `key`, and what it stands for.
-    pub(super) fn get(&self, key: &str) -> Option<(&Value, Form)> {
+    pub(super) fn get(&self, key: &str) -> Option<(&Value, ValueForm)> {
         Some((self.json.get(key)?, *self.forms.get(key)?))
     }
 }
 
-impl FromIterator<(ConfigKey, Held)> for NamespaceObject {
-    fn from_iter<I: IntoIterator<Item = (ConfigKey, Held)>>(keys: I) -> Self {
+impl FromIterator<(ConfigKey, SchemaValue)> for NamespaceObject {
+    fn from_iter<I: IntoIterator<Item = (ConfigKey, SchemaValue)>>(keys: I) -> Self {
         let mut object = Self::default();
-        for (key, held) in keys {
-            object.set(&key, held);
+        for (key, value) in keys {
+            object.set(&key, value);
         }
         object
     }

@@ -15,7 +15,7 @@ pub(super) fn fragment(reference: &str) -> String {
 }
 
 /// `reference` with its fragment percent-encoded. Generators write names such as `List<String>` as they are.
-pub(super) fn encoded(reference: &str) -> String {
+pub(super) fn encode_fragment(reference: &str) -> String {
     const NOT_IN_FRAGMENT: &AsciiSet = &NON_ALPHANUMERIC
         .remove(b'/')
         .remove(b'~')

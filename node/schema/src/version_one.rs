@@ -8,44 +8,44 @@ use confman_core::schema_text::is_exact_json;
 use confman_core::value::ConfigValue;
 use serde_json::Value;
 
-use super::graph::Order;
+use super::analysis::Order;
 use super::pointer::fragment;
-use super::survey::{Subschema, Survey};
+use super::subschemas::{SchemaGraph, Subschema};
 use super::vocabulary::{self, Applies};
 
 const DIALECT: &str = "https://json-schema.org/draft/2020-12/schema";
 const FORMATS: &str = "date date-time duration email hostname ipv4 ipv6 iri iri-reference json-pointer regex \
      relative-json-pointer time uri uri-reference uri-template uuid";
-const MAX_CHAIN: usize = 24;
+const MAX_CHAIN_LENGTH: usize = 24;
 /// Most keywords that look at one place of a value.
-const MAX_LOOKS: u64 = 10_000;
+const MAX_EVALUATIONS: u64 = 10_000;
 /// Most named parts to keep track of while counting them.
 const MAX_ENTRIES: usize = 50_000;
 
 /// True if 0.1.0 accepts the surveyed `text`, provided that the validator does with the limits of that release.
-pub(super) fn accepts(text: &str, survey: &Survey<'_>, order: &Order) -> bool {
-    let all = &survey.subschemas;
+pub(super) fn accepts(text: &str, graph: &SchemaGraph<'_>, order: &Order) -> bool {
+    let all = &graph.subschemas;
     let patterns = all.iter().flat_map(|subschema| {
-        let of_names = subschema.name_patterns().map(|(pattern, _)| pattern);
-        of_names.chain(subschema.pattern())
+        let name_patterns = subschema.name_patterns().map(|(pattern, _)| pattern);
+        name_patterns.chain(subschema.pattern())
     });
     let patterns: Vec<&str> = patterns.collect();
     text.len() <= MAX_SCHEMA_BYTES
         && all.len() <= MAX_SUBSCHEMAS
-        && all.len() == survey.nested
-        && order.longest_chain <= MAX_CHAIN
+        && all.len() == graph.nested_count
+        && order.longest_chain <= MAX_CHAIN_LENGTH
         && patterns.len() <= MAX_PATTERNS
         && patterns.iter().all(|pattern| pattern.len() <= MAX_PATTERN_BYTES)
         && all
             .iter()
             .enumerate()
-            .all(|(index, subschema)| has_old_keywords(subschema, index == 0))
-        && has_old_references(survey)
+            .all(|(index, subschema)| has_only_v1_keywords(subschema, index == 0))
+        && has_only_v1_references(graph)
         && is_exact_json(text)
-        && is_cheap(all, &order.leaves_first)
+        && is_within_evaluation_limit(all, &order.leaves_first)
 }
 
-fn has_old_keywords(subschema: &Subschema<'_>, is_root: bool) -> bool {
+fn has_only_v1_keywords(subschema: &Subschema<'_>, is_root: bool) -> bool {
     let is_old = |(keyword, value): (&String, &Value)| {
         let text = value.as_str().unwrap_or_default();
         match keyword.as_str() {
@@ -60,9 +60,9 @@ fn has_old_keywords(subschema: &Subschema<'_>, is_root: bool) -> bool {
 }
 
 /// Anchors are unique, and each reference is an anchor or the pointer of a subschema.
-fn has_old_references(survey: &Survey<'_>) -> bool {
+fn has_only_v1_references(graph: &SchemaGraph<'_>) -> bool {
     let mut targets = BTreeSet::new();
-    for subschema in &survey.subschemas {
+    for subschema in &graph.subschemas {
         let anchors = ["$anchor", "$dynamicAnchor"].map(|keyword| subschema.json.get(keyword)?.as_str());
         let mut names: BTreeSet<&str> = anchors.into_iter().flatten().collect();
         names.insert(&subschema.pointer);
@@ -76,34 +76,34 @@ fn has_old_references(survey: &Survey<'_>) -> bool {
             && escapes.all(|rest| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2)
             && targets.contains(fragment(reference).as_str())
     };
-    survey.references.iter().all(|(_, _, reference)| is_old(reference))
+    graph.references.iter().all(|(_, _, reference)| is_old(reference))
 }
 
 /// Looks at one place: by validation, and once more by an `unevaluated…` keyword above that asks again what held.
 #[derive(Clone, Copy, Default)]
-struct Looks {
-    judging: u64,
-    asking_again: u64,
+struct Evaluations {
+    direct: u64,
+    repeated: u64,
 }
 
 /// `own` looks of `subschema`, and those of what it applies to the same value.
-fn combined(subschema: &Subschema<'_>, own: u64, applied: impl Fn(usize) -> Looks) -> Looks {
-    let (mut judging, mut asking_again) = (own, 0_u64);
-    for looks in subschema.in_place().map(applied) {
-        judging = judging.saturating_add(looks.judging);
-        asking_again = asking_again
-            .saturating_add(looks.judging)
-            .saturating_add(looks.asking_again);
+fn combine(subschema: &Subschema<'_>, own: u64, applied: impl Fn(usize) -> Evaluations) -> Evaluations {
+    let (mut direct, mut repeated) = (own, 0_u64);
+    for evaluations in subschema.in_place_targets().map(applied) {
+        direct = direct.saturating_add(evaluations.direct);
+        repeated = repeated
+            .saturating_add(evaluations.direct)
+            .saturating_add(evaluations.repeated);
     }
     if subschema.has_unevaluated() {
-        judging = judging.saturating_add(asking_again).saturating_add(own);
+        direct = direct.saturating_add(repeated).saturating_add(own);
     }
-    Looks { judging, asking_again }
+    Evaluations { direct, repeated }
 }
 
-/// True if no place of any value can get more than [`MAX_LOOKS`].
-fn is_cheap(all: &[Subschema<'_>], leaves_first: &[usize]) -> bool {
-    let mut in_place = vec![Looks::default(); all.len()];
+/// True if no place of any value can get more than [`MAX_EVALUATIONS`].
+fn is_within_evaluation_limit(all: &[Subschema<'_>], leaves_first: &[usize]) -> bool {
+    let mut in_place = vec![Evaluations::default(); all.len()];
     for &index in leaves_first {
         let own = all[index].members().map(|(keyword, value)| {
             let entries = value
@@ -111,19 +111,19 @@ fn is_cheap(all: &[Subschema<'_>], leaves_first: &[usize]) -> bool {
                 .filter(|_| vocabulary::applicator(keyword, true).is_none());
             1 + entries.map_or(0, |entries| entries.len() as u64 / 16)
         });
-        in_place[index] = combined(&all[index], 1 + own.sum::<u64>(), |target| in_place[target]);
+        in_place[index] = combine(&all[index], 1 + own.sum::<u64>(), |target| in_place[target]);
     }
-    let mut worst: Vec<u64> = in_place.iter().map(|looks| looks.judging).collect();
+    let mut worst: Vec<u64> = in_place.iter().map(|evaluations| evaluations.direct).collect();
     for _ in 0..=ConfigValue::MAX_DEPTH + 1 {
-        let Some(below) = worst_below(all, leaves_first, &worst) else {
+        let Some(below) = max_child_evaluations(all, leaves_first, &worst) else {
             return false;
         };
         let deeper: Vec<u64> = in_place
             .iter()
             .zip(below)
-            .map(|(own, below)| own.judging.max(below))
+            .map(|(own, below)| own.direct.max(below))
             .collect();
-        if deeper.iter().any(|looks| *looks > MAX_LOOKS) {
+        if deeper.iter().any(|evaluations| *evaluations > MAX_EVALUATIONS) {
             return false;
         }
         if deeper == worst {
@@ -135,14 +135,14 @@ fn is_cheap(all: &[Subschema<'_>], leaves_first: &[usize]) -> bool {
 }
 
 /// The most looks at any part of what each subschema judges, if `worst` are those one level further down.
-fn worst_below(all: &[Subschema<'_>], leaves_first: &[usize], worst: &[u64]) -> Option<Vec<u64>> {
+fn max_child_evaluations(all: &[Subschema<'_>], leaves_first: &[usize], worst: &[u64]) -> Option<Vec<u64>> {
     // Looks at each property or item that a keyword names, and under `None` at any other.
-    let mut below = vec![BTreeMap::<Option<Applies<'_>>, Looks>::new(); all.len()];
+    let mut below = vec![BTreeMap::<Option<Applies<'_>>, Evaluations>::new(); all.len()];
     let mut entries = 0;
     for &index in leaves_first {
         let subschema = &all[index];
-        let sum = |wanted: fn(Applies<'_>) -> bool| {
-            let edges = subschema.edges.iter().filter(|edge| wanted(edge.applies));
+        let sum = |predicate: fn(Applies<'_>) -> bool| {
+            let edges = subschema.edges.iter().filter(|edge| predicate(edge.applies));
             edges.map(|edge| worst[edge.target]).fold(0, u64::saturating_add)
         };
         let properties = sum(|applies| matches!(applies, Applies::Matching(_) | Applies::Names | Applies::Unevaluated));
@@ -161,18 +161,19 @@ fn worst_below(all: &[Subschema<'_>], leaves_first: &[usize], worst: &[u64]) -> 
                 own.insert(Some(edge.applies), worst[edge.target].saturating_add(every));
             }
         }
-        let applied = subschema.in_place().flat_map(|target| below[target].keys());
+        let applied = subschema.in_place_targets().flat_map(|target| below[target].keys());
         let parts: BTreeSet<_> = applied.chain(own.keys()).copied().collect();
         entries += parts.len() - 1;
         if entries > MAX_ENTRIES {
             return None;
         }
-        let looks = |part| {
+        let evaluations = |part| {
             let applied = |target: usize| *below[target].get(&part).unwrap_or(&below[target][&None]);
-            (part, combined(subschema, *own.get(&part).unwrap_or(&other), applied))
+            (part, combine(subschema, *own.get(&part).unwrap_or(&other), applied))
         };
-        below[index] = parts.into_iter().map(looks).collect();
+        below[index] = parts.into_iter().map(evaluations).collect();
     }
-    let most = |parts: &BTreeMap<_, Looks>| parts.values().map(|looks| looks.judging).max().unwrap_or(0);
-    Some(below.iter().map(most).collect())
+    let max_of =
+        |parts: &BTreeMap<_, Evaluations>| parts.values().map(|evaluations| evaluations.direct).max().unwrap_or(0);
+    Some(below.iter().map(max_of).collect())
 }

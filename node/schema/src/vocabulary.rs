@@ -27,7 +27,7 @@ pub(super) enum Applies<'a> {
 
 impl Applies<'_> {
     /// True where the same value is judged.
-    pub(super) fn in_place(self) -> bool {
+    pub(super) fn is_in_place(self) -> bool {
         matches!(self, Self::Always | Self::Sometimes)
     }
 }
@@ -70,10 +70,10 @@ pub(super) fn applicator(keyword: &str, is_array: bool) -> Option<(Applicator, D
 }
 
 /// Keywords whose values are data or names, where anything may look like a keyword.
-pub(super) const DATA: [&str; 5] = ["const", "default", "dependentRequired", "enum", "examples"];
+pub(super) const DATA_KEYWORDS: [&str; 5] = ["const", "default", "dependentRequired", "enum", "examples"];
 
 /// Keywords of the namespace as a whole that may need more than one key to judge.
-pub(super) const JOINING_KEYS: [&str; 13] = [
+pub(super) const CROSS_KEY_KEYWORDS: [&str; 13] = [
     "anyOf",
     "const",
     "dependencies",

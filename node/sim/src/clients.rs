@@ -13,27 +13,29 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 
 use crate::cluster::{Cluster, Process};
-use crate::model::{Answer, Event, Freshness, Verdict};
+use crate::model::{Consistency, EntryResult, Event, Verdict};
 use crate::reader::read;
 use crate::runtime::{self, sleep, spawn_for, timeout};
-use crate::writer::{Attempt, propose};
+use crate::writer::{WriteOutcome, propose};
 
-pub(crate) use commands::setup;
-use commands::{REVIEWERS, call_of, delete, direct_place, open, put, review, reviewed_place};
+pub(crate) use commands::setup_commands;
+use commands::{
+    REVIEWERS, approve, delete, idempotency_for, open_request, put, random_direct_key, random_reviewed_key,
+};
 
 /// How long a client waits for one member.
-const PATIENCE: Duration = Duration::from_millis(1_500);
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// How often a client tries the same write.
-const TRIES: u32 = 20;
+const MAX_ATTEMPTS: u32 = 20;
 
 /// One client: all that it does has its number in it.
 pub struct Client {
     cluster: Cluster,
     number: u64,
-    calls: u64,
+    write_count: u64,
     random: SmallRng,
     /// The last request that it saw, to review something else by its digest.
-    other: Option<PublishRequest>,
+    previous_request: Option<PublishRequest>,
 }
 
 impl Client {
@@ -42,43 +44,43 @@ impl Client {
         Self {
             cluster,
             number,
-            calls: 0,
+            write_count: 0,
             random: runtime::random(),
-            other: None,
+            previous_request: None,
         }
     }
 
     /// Does one thing after the other, for ever.
-    pub async fn work(mut self) {
+    pub async fn run(mut self) {
         loop {
-            let pause = self.random.random_range(20..400);
-            sleep(Duration::from_millis(pause)).await;
+            let delay = self.random.random_range(20..400);
+            sleep(Duration::from_millis(delay)).await;
             match self.random.random_range(0..10_u32) {
                 0..=2 => drop(self.write_directly().await),
                 3 => self.publish().await,
-                4..=7 => self.read(Freshness::Linearizable).await,
-                8.. => self.read(Freshness::Stale).await,
+                4..=7 => self.read(Consistency::Linearizable).await,
+                8.. => self.read(Consistency::Stale).await,
             }
         }
     }
 
     /// Writes one key directly; none if nobody knows what came of it.
     pub async fn write_directly(&mut self) -> Option<Verdict> {
-        let place = direct_place(&mut self.random);
-        let value = format!("{}-{}", self.number, self.calls);
+        let key_path = random_direct_key(&mut self.random);
+        let value = format!("{}-{}", self.number, self.write_count);
         let command = if self.random.random_ratio(1, 6) {
-            delete(place)
+            delete(key_path)
         } else {
-            put(place, &value)
+            put(key_path, &value)
         };
         self.write(command).await
     }
 
     /// Asks for a publication and has it reviewed.
     async fn publish(&mut self) {
-        let place = reviewed_place(&mut self.random);
-        let value = format!("{}-{}", self.number, self.calls);
-        let Some(Ok(Outcome::Request(request))) = self.write(open(place, &value)).await else {
+        let key_path = random_reviewed_key(&mut self.random);
+        let value = format!("{}-{}", self.number, self.write_count);
+        let Some(Ok(Outcome::Request(request))) = self.write(open_request(key_path, &value)).await else {
             return;
         };
         let mut request = *request;
@@ -86,11 +88,15 @@ impl Client {
             let Some(&reviewer) = REVIEWERS.choose(&mut self.random) else {
                 return;
             };
-            let of_other = self.random.random_ratio(1, 5);
-            let seen = self.other.as_ref().filter(|_| of_other).unwrap_or(&request);
-            let command = review(reviewer, &request, seen.digest);
-            if let Some(Ok(Outcome::Request(now))) = self.write(command).await {
-                request = *now;
+            let use_wrong_digest = self.random.random_ratio(1, 5);
+            let reviewed = self
+                .previous_request
+                .as_ref()
+                .filter(|_| use_wrong_digest)
+                .unwrap_or(&request);
+            let command = approve(reviewer, &request, reviewed.digest);
+            if let Some(Ok(Outcome::Request(updated))) = self.write(command).await {
+                request = *updated;
             }
             if request.state == RequestState::Published {
                 self.cluster.record.count("requests published");
@@ -99,23 +105,23 @@ impl Client {
                 break;
             }
         }
-        self.other = Some(request);
+        self.previous_request = Some(request);
     }
 
     /// Writes until it is known what came of it.
     pub async fn write(&mut self, command: Command) -> Option<Verdict> {
-        self.calls += 1;
+        self.write_count += 1;
         let proposal = Proposal {
             proposed_at: confman_core::ids::Timestamp::default(),
             trace_id: None,
-            idempotency: call_of(&command, self.number, self.calls),
+            idempotency: idempotency_for(&command, self.number, self.write_count),
             command,
         };
-        for _ in 0..TRIES {
-            match self.try_to_write(proposal.clone()).await {
-                Attempt::Answered(answer) => return self.answered(proposal, answer),
-                Attempt::NotLeader => {}
-                Attempt::Unknown => {
+        for _ in 0..MAX_ATTEMPTS {
+            match self.try_write(proposal.clone()).await {
+                WriteOutcome::Answered(result) => return self.record_result(proposal, result),
+                WriteOutcome::NotLeader => {}
+                WriteOutcome::Unknown => {
                     self.cluster.record.count("outcomes unknown");
                     // Some give up, and never learn of it.
                     if proposal.idempotency.is_none() || self.random.random_ratio(1, 8) {
@@ -128,11 +134,11 @@ impl Client {
         None
     }
 
-    fn answered(&self, proposal: Proposal, answer: Answer) -> Option<Verdict> {
-        let verdict = answer.verdict.clone();
+    fn record_result(&self, proposal: Proposal, result: EntryResult) -> Option<Verdict> {
+        let verdict = result.verdict.clone();
         self.cluster.record.count("writes acknowledged");
         if let Some(Ok(Outcome::EntryWritten { position, .. })) = &verdict
-            && *position != answer.position
+            && *position != result.position
         {
             self.cluster.record.count("repeated calls recognised");
         }
@@ -141,59 +147,62 @@ impl Client {
         }
         self.cluster.record.add(Event::Acknowledged {
             proposal: Arc::new(proposal),
-            answer: Box::new(answer),
+            answer: Box::new(result),
         });
         verdict
     }
 
-    async fn try_to_write(&mut self, proposal: Proposal) -> Attempt {
-        let Some(process) = self.some_member() else {
-            return Attempt::NotLeader;
+    async fn try_write(&mut self, proposal: Proposal) -> WriteOutcome {
+        let Some(process) = self.random_member() else {
+            return WriteOutcome::NotLeader;
         };
         let (cluster, owner) = (self.cluster.clone(), process.owner);
         let work = spawn_for(owner, async move { propose(&cluster, &process, proposal).await });
-        match timeout(PATIENCE, work).await {
+        match timeout(REQUEST_TIMEOUT, work).await {
             Ok(Ok(attempt)) => attempt,
-            Ok(Err(_)) | Err(_) => Attempt::Unknown,
+            Ok(Err(_)) | Err(_) => WriteOutcome::Unknown,
         }
     }
 
-    async fn read(&mut self, freshness: Freshness) {
-        let place = if self.random.random() {
-            direct_place(&mut self.random)
+    async fn read(&mut self, freshness: Consistency) {
+        let key_path = if self.random.random() {
+            random_direct_key(&mut self.random)
         } else {
-            reviewed_place(&mut self.random)
+            random_reviewed_key(&mut self.random)
         };
-        let Some(process) = self.some_member() else {
+        let Some(process) = self.random_member() else {
             return;
         };
         let number = self.random.random();
         let began = Event::ReadBegan {
             number,
-            place: place.clone(),
+            place: key_path.clone(),
         };
         self.cluster.record.add(began);
-        let (cluster, owner, of) = (self.cluster.clone(), process.owner, place.clone());
-        let work = spawn_for(owner, async move { read(&cluster, &process, &of, freshness).await });
-        if let Ok(Ok(Some(read))) = timeout(PATIENCE, work).await {
+        let (cluster, owner, read_key) = (self.cluster.clone(), process.owner, key_path.clone());
+        let work = spawn_for(
+            owner,
+            async move { read(&cluster, &process, &read_key, freshness).await },
+        );
+        if let Ok(Ok(Some(read))) = timeout(REQUEST_TIMEOUT, work).await {
             let newest = self.cluster.record.last_index();
             self.cluster
                 .record
                 .count_many("reads of a member that lags", u64::from(read.index < newest));
             self.cluster.record.count(match freshness {
-                Freshness::Stale => "stale reads",
-                Freshness::Linearizable => "linearizable reads",
+                Consistency::Stale => "stale reads",
+                Consistency::Linearizable => "linearizable reads",
             });
             self.cluster.record.add(Event::ReadEnded {
                 number,
-                place,
+                place: key_path,
                 freshness,
                 read,
             });
         }
     }
 
-    fn some_member(&mut self) -> Option<Process> {
+    fn random_member(&mut self) -> Option<Process> {
         self.cluster.processes().choose(&mut self.random).cloned()
     }
 }

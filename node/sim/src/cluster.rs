@@ -1,14 +1,14 @@
 //! The members of a cluster: places with a volume each, and the processes that run there.
 
+pub mod membership;
 pub mod network;
-pub mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use confman_replication::leader::await_change;
-use confman_replication::membership::Found;
+use confman_replication::membership::VolumeInfo;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{Config, RaftMetrics};
 use parking_lot::Mutex;
@@ -16,11 +16,12 @@ use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 use self::network::{Links, Network};
+pub use crate::compat::cluster::*;
 use crate::model::{Event, Member, NodeId, TypeConfig};
-use crate::planted::{Mistake, is_planted};
+use crate::mutation::{Mutation, is_enabled};
 use crate::record::Record;
 use crate::runtime::{self, Owner, kill, new_owner, pause, resume, spawn_for};
-use crate::state::{Raft, StateMachine, Visible};
+use crate::state::{Raft, SharedState, StateMachine};
 use crate::volume::{Log, Volume};
 
 /// A running member.
@@ -33,7 +34,7 @@ pub struct Process {
     /// Its Raft.
     pub raft: Raft,
     /// Its state.
-    pub state: Visible,
+    pub state: SharedState,
     /// Where it keeps everything.
     pub volume: Volume,
     /// Where it tells what happens.
@@ -51,14 +52,14 @@ impl Process {
     }
 
     /// Returns when leadership changes, or after `limit`.
-    pub(crate) async fn leadership_change(&self, limit: Duration) {
+    pub(crate) async fn wait_for_leader_change(&self, limit: Duration) {
         await_change::<TypeConfig>(self.raft.server_metrics(), limit).await;
     }
 }
 
 /// Where a member runs: an address that stays, and a volume.
 #[derive(Clone)]
-struct Place {
+struct Host {
     id: NodeId,
     volume: Volume,
 }
@@ -73,8 +74,8 @@ pub struct Cluster {
 }
 
 struct Inner {
-    places: BTreeMap<String, Place>,
-    last_place: u32,
+    hosts: BTreeMap<String, Host>,
+    last_host_number: u32,
     processes: BTreeMap<NodeId, Process>,
     paused: BTreeSet<NodeId>,
     links: Links,
@@ -85,8 +86,8 @@ impl Cluster {
     /// One without members.
     pub fn new(config: Arc<Config>, record: Record) -> Self {
         let inner = Inner {
-            places: BTreeMap::new(),
-            last_place: 0,
+            hosts: BTreeMap::new(),
+            last_host_number: 0,
             processes: BTreeMap::new(),
             paused: BTreeSet::new(),
             links: Links::default(),
@@ -100,53 +101,53 @@ impl Cluster {
     }
 
     /// Makes a place with an empty volume, and a new member for it that does not run yet.
-    pub fn add_place(&self) -> (String, NodeId) {
+    pub fn add_host(&self) -> (String, NodeId) {
         let mut inner = self.inner.lock();
         let id = inner.random.random();
-        inner.last_place += 1;
-        let address = format!("member-{}", inner.last_place);
+        inner.last_host_number += 1;
+        let address = format!("member-{}", inner.last_host_number);
         let volume = Volume::empty();
-        inner.places.insert(address.clone(), Place { id, volume });
+        inner.hosts.insert(address.clone(), Host { id, volume });
         (address, id)
     }
 
     /// Gives the place of `id` up.
-    pub fn remove_place(&self, id: NodeId) {
-        self.inner.lock().places.retain(|_, place| place.id != id);
+    pub fn remove_host(&self, id: NodeId) {
+        self.inner.lock().hosts.retain(|_, host| host.id != id);
     }
 
     /// The member of each place.
-    pub fn places(&self) -> BTreeMap<NodeId, String> {
+    pub fn hosts(&self) -> BTreeMap<NodeId, String> {
         let inner = self.inner.lock();
-        let places = inner.places.iter();
-        places.map(|(address, place)| (place.id, address.clone())).collect()
+        let hosts = inner.hosts.iter();
+        hosts.map(|(address, host)| (host.id, address.clone())).collect()
     }
 
     /// The members of a new cluster: every one that has a place.
-    pub fn everybody(&self) -> BTreeMap<NodeId, Member> {
-        let places = self.places().into_iter();
-        places.map(|(id, address)| (id, Member { address })).collect()
+    pub fn initial_members(&self) -> BTreeMap<NodeId, Member> {
+        let hosts = self.hosts().into_iter();
+        hosts.map(|(id, address)| (id, Member { address })).collect()
     }
 
     /// Takes the volume of `address` away: whoever is there next is somebody else.
     pub fn lose_volume(&self, address: &str) {
         let mut inner = self.inner.lock();
         let new_id = inner.random.random();
-        let reuses_id = is_planted(Mistake::IdUsedAgain);
-        if let Some(place) = inner.places.get_mut(address) {
-            place.volume = Volume::empty();
-            place.id = if reuses_id { place.id } else { new_id };
+        let reuses_id = is_enabled(Mutation::IdUsedAgain);
+        if let Some(host) = inner.hosts.get_mut(address) {
+            host.volume = Volume::empty();
+            host.id = if reuses_id { host.id } else { new_id };
         }
     }
 
     /// Who is at `address`; none if nobody runs there.
-    pub fn who_is_at(&self, address: &str) -> Option<Found> {
+    pub fn probe(&self, address: &str) -> Option<VolumeInfo> {
         let inner = self.inner.lock();
-        let place = inner.places.get(address)?;
-        let metrics = inner.processes.get(&place.id)?.metrics();
-        Some(Found {
-            id: place.id,
-            is_empty: place.volume.is_blank(),
+        let host = inner.hosts.get(address)?;
+        let metrics = inner.processes.get(&host.id)?.metrics();
+        Some(VolumeInfo {
+            id: host.id,
+            is_empty: host.volume.is_blank(),
             voted_for: (metrics.current_term > 0).then_some(metrics.vote.leader_id.node_id),
         })
     }
@@ -155,11 +156,11 @@ impl Cluster {
     /// not let it start.
     pub async fn start(&self, address: &str) -> bool {
         loop {
-            let Some(place) = self.inner.lock().places.get(address).cloned() else {
+            let Some(host) = self.inner.lock().hosts.get(address).cloned() else {
                 return false;
             };
-            let (member, volume) = (place.id, place.volume.clone());
-            match self.try_to_start(place).await {
+            let (member, volume) = (host.id, host.volume.clone());
+            match self.try_start(host).await {
                 Ok(()) => return true,
                 Err(_) if volume.is_damaged() => {
                     self.record.count("members stopped by damage");
@@ -173,8 +174,8 @@ impl Cluster {
         }
     }
 
-    async fn try_to_start(&self, place: Place) -> Result<(), String> {
-        let Place { id, volume } = place;
+    async fn try_start(&self, host: Host) -> Result<(), String> {
+        let Host { id, volume } = host;
         let owner = new_owner();
         let network = Network {
             cluster: self.clone(),
@@ -182,7 +183,7 @@ impl Cluster {
         };
         volume.open();
         let machine = StateMachine::open(id, volume.clone(), self.record.clone());
-        let state = machine.visible();
+        let state = machine.shared_state();
         let config = Arc::clone(&self.config);
         let log = Log {
             volume: volume.clone(),
@@ -208,7 +209,10 @@ impl Cluster {
             last_read_index: Arc::default(),
         };
         drop(spawn_for(owner, watch_leadership(process.clone())));
-        drop(spawn_for(owner, upkeep::tend(self.clone(), process.clone())));
+        drop(spawn_for(
+            owner,
+            membership::reconcile_loop(self.clone(), process.clone()),
+        ));
         self.inner.lock().processes.insert(id, process);
         Ok(())
     }
@@ -269,12 +273,12 @@ impl Cluster {
         change(&mut self.inner.lock().links)
     }
 
-    pub(crate) fn passage(&self, from: NodeId, to: NodeId) -> Option<Duration> {
+    pub(crate) fn sample_latency(&self, from: NodeId, to: NodeId) -> Option<Duration> {
         let inner = &mut *self.inner.lock();
-        inner.links.passage(from, to, &mut inner.random)
+        inner.links.sample_latency(from, to, &mut inner.random)
     }
 
-    pub(crate) fn repeats(&self) -> bool {
+    pub(crate) fn should_duplicate(&self) -> bool {
         let inner = &mut *self.inner.lock();
         inner.random.random_range(0..100) < inner.links.repeats
     }
@@ -283,19 +287,19 @@ impl Cluster {
 /// Tells when the member leads.
 async fn watch_leadership(process: Process) {
     let mut metrics = process.raft.metrics();
-    let mut led_by = None;
+    let mut previous_vote = None;
     loop {
-        let now = metrics.borrow_watched().clone();
-        let leads = now.state.is_leader().then_some(now.vote);
-        if let Some(vote) = leads.filter(|vote| led_by != Some(*vote)) {
+        let current = metrics.borrow_watched().clone();
+        let leader_vote = current.state.is_leader().then_some(current.vote);
+        if let Some(vote) = leader_vote.filter(|vote| previous_vote != Some(*vote)) {
             process.record.add(Event::Leads {
                 member: process.id,
                 vote,
-                committed: now.cluster_committed,
+                committed: current.cluster_committed,
             });
             process.record.count("leaders");
         }
-        led_by = leads;
+        previous_vote = leader_vote;
         if metrics.changed().await.is_err() {
             return;
         }

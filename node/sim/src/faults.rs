@@ -12,10 +12,11 @@ use crate::cluster::Cluster;
 use crate::model::{Event, NodeId};
 use crate::runtime;
 
-pub use members::mend;
+pub use crate::compat::faults::*;
+pub use members::clear_faults;
 
 /// Every fault by the name that a run counts it under.
-pub const FAULTS: [&str; 19] = [
+pub const FAULT_COUNTERS: [&str; 19] = [
     "fault: partition",
     "fault: one-way cut",
     "fault: bridge",
@@ -38,31 +39,31 @@ pub const FAULTS: [&str; 19] = [
 ];
 
 /// Injects faults until it is dropped or killed.
-pub struct Faults {
+pub struct FaultInjector {
     cluster: Cluster,
     random: SmallRng,
     /// The member whose volume is lost or about to be; there is never a second one before it is replaced.
-    losing: Option<NodeId>,
+    lost_member: Option<NodeId>,
 }
 
-impl Faults {
+impl FaultInjector {
     /// For this cluster.
     pub fn new(cluster: Cluster) -> Self {
         Self {
             cluster,
             random: runtime::random(),
-            losing: None,
+            lost_member: None,
         }
     }
 
-    fn tell(&self, fault: &'static str, detail: &str) {
+    fn record_fault(&self, fault: &'static str, detail: &str) {
         self.cluster.record.count(fault);
         let detail = format!("{} {detail}", fault.trim_start_matches("fault: "));
         self.cluster.record.add(Event::Fault(detail));
     }
 
     /// Every running member, in a random order.
-    fn shuffled(&mut self) -> Vec<NodeId> {
+    fn shuffled_members(&mut self) -> Vec<NodeId> {
         let mut ids: Vec<_> = self.cluster.processes().iter().map(|process| process.id).collect();
         for last in (1..ids.len()).rev() {
             ids.swap(last, self.random.random_range(0..=last));
@@ -71,16 +72,16 @@ impl Faults {
     }
 
     /// A running member: the leader more often than others.
-    fn target(&mut self) -> Option<NodeId> {
+    fn pick_target(&mut self) -> Option<NodeId> {
         let leader = self.cluster.leader();
-        let shuffled = self.shuffled();
+        let shuffled = self.shuffled_members();
         leader
             .filter(|_| self.random.random_bool(0.4))
             .or_else(|| shuffled.first().copied())
     }
 }
 
-fn names(ids: impl IntoIterator<Item = NodeId>) -> String {
+fn format_ids(ids: impl IntoIterator<Item = NodeId>) -> String {
     let names: BTreeSet<String> = ids.into_iter().map(|id| format!("{id:x}")).collect();
     names.into_iter().collect::<Vec<_>>().join(" ")
 }

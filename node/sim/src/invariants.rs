@@ -17,6 +17,7 @@ mod votes_are_kept;
 use std::fmt;
 use std::time::Duration;
 
+pub use crate::compat::invariants::*;
 use crate::model::{Entry, Event, NodeId, StoredState};
 
 /// One property.
@@ -36,13 +37,13 @@ pub trait Invariant: Send {
     ///
     /// # Errors
     /// What is wrong.
-    fn at_end(&mut self, _ending: &Ending) -> Result<(), String> {
+    fn at_end(&mut self, _final_state: &FinalState) -> Result<(), String> {
         Ok(())
     }
 }
 
 /// A run that is over.
-pub struct Ending {
+pub struct FinalState {
     /// Every entry that was applied anywhere, in order.
     pub log: Vec<Entry>,
     /// The state after all of them.
@@ -74,7 +75,7 @@ impl fmt::Display for Violation {
 }
 
 /// All of them.
-pub fn every_invariant() -> Vec<Box<dyn Invariant>> {
+pub fn all_invariants() -> Vec<Box<dyn Invariant>> {
     vec![
         Box::<acknowledged_writes_survive::AcknowledgedWritesSurvive>::default(),
         Box::<reads_are_fresh::ReadsAreFresh>::default(),

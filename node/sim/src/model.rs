@@ -13,15 +13,16 @@ use confman_core::proposal::Proposal;
 use openraft::alias::{EntryOf, LogIdOf, SnapshotMetaOf, StoredMembershipOf, VoteOf};
 
 pub use self::event::Event;
-pub use self::read::{Freshness, Place, Read};
+pub use self::read::{Consistency, KeyPath, ReadResult};
 pub use self::state::{AppliedEntry, StoredState};
+pub use crate::compat::model::*;
 use crate::runtime::Runtime;
 
 openraft::declare_raft_types!(
     /// The node's types, but with a simulated runtime and proposals that are never encoded.
     pub TypeConfig:
-        D = Proposed,
-        R = Answer,
+        D = ProposalPayload,
+        R = EntryResult,
         NodeId = u64,
         Node = Member,
         AsyncRuntime = Runtime,
@@ -57,9 +58,9 @@ impl fmt::Display for Member {
 
 /// A proposal in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Proposed(pub Arc<Proposal>);
+pub struct ProposalPayload(pub Arc<Proposal>);
 
-impl fmt::Display for Proposed {
+impl fmt::Display for ProposalPayload {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("proposal")
     }
@@ -70,7 +71,7 @@ pub type Verdict = Result<Outcome, Rejection>;
 
 /// What a proposer gets back.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct EntryResult {
     /// Where the entry stands.
     pub position: LogPosition,
     /// What the rules said; none for an entry without a proposal.
@@ -78,7 +79,7 @@ pub struct Answer {
 }
 
 /// Term and index of `log_id`.
-pub fn position_of(log_id: &LogId) -> LogPosition {
+pub fn log_position(log_id: &LogId) -> LogPosition {
     LogPosition {
         term: log_id.leader_id.term,
         index: log_id.index,

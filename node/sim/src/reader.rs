@@ -10,44 +10,50 @@ use openraft::async_runtime::WatchReceiver as _;
 
 use crate::cluster::network::Route;
 use crate::cluster::{Cluster, Process};
+pub use crate::compat::reader::*;
 #[doc(hidden)]
-pub use crate::model::{Freshness, Place, Read};
+pub use crate::model::{Consistency, KeyPath, ReadResult};
 use crate::model::{NodeId, TypeConfig};
-use crate::planted::{Mistake, is_planted};
+use crate::mutation::{Mutation, is_enabled};
 use crate::runtime::{now, timeout};
 use crate::writer::TIMEOUTS;
 
 /// How long a read waits for its index.
-const INDEX_WAIT: Duration = Duration::from_secs(2);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Reads `place` on `process`; none if it cannot be read as fresh as asked.
-pub async fn read(cluster: &Cluster, process: &Process, place: &Place, freshness: Freshness) -> Option<Read> {
+pub async fn read(
+    cluster: &Cluster,
+    process: &Process,
+    key_path: &KeyPath,
+    freshness: Consistency,
+) -> Option<ReadResult> {
     match freshness {
-        Freshness::Stale => {}
-        Freshness::Linearizable => {
+        Consistency::Stale => {}
+        Consistency::Linearizable => {
             let index = read_index(cluster, process).await?;
-            let wait = process.raft.wait(Some(INDEX_WAIT));
+            let wait = process.raft.wait(Some(CATCH_UP_TIMEOUT));
             let applied = |metrics: &RaftMetrics<TypeConfig>| can_serve(metrics.last_applied.map(|at| at.index), index);
             wait.metrics(applied, "a read").await.ok()?;
         }
     }
     let state = Arc::clone(&process.state);
-    let read = Read::of(&state.lock(), place);
+    let read = ReadResult::from_state(&state.lock(), key_path);
     Some(read)
 }
 
 async fn read_index(cluster: &Cluster, process: &Process) -> Option<u64> {
-    if is_planted(Mistake::ReadIndexUsedAgain)
+    if is_enabled(Mutation::ReadIndexUsedAgain)
         && let Some(index) = *process.last_read_index.lock()
     {
         return Some(index);
     }
-    let began = now();
+    let started = now();
     loop {
         let leader = Leader::for_read(&process.raft.server_metrics().borrow_watched());
         let index = match leader {
-            Leader::Here => own_read_index(process).await,
-            Leader::There(leader, _) => ask_leader(cluster, process.id, leader).await,
+            Leader::Here => local_read_index(process).await,
+            Leader::There(leader, _) => request_read_index(cluster, process.id, leader).await,
             Leader::Unknown => None,
         };
         if index.is_some() {
@@ -55,24 +61,24 @@ async fn read_index(cluster: &Cluster, process: &Process) -> Option<u64> {
             return index;
         }
         process
-            .leadership_change(retry_after(now() - began, TIMEOUTS.leader_wait)?)
+            .wait_for_leader_change(retry_after(now() - started, TIMEOUTS.leader_wait)?)
             .await;
     }
 }
 
-async fn ask_leader(cluster: &Cluster, from: NodeId, leader: NodeId) -> Option<u64> {
+async fn request_read_index(cluster: &Cluster, from: NodeId, leader: NodeId) -> Option<u64> {
     let route = Route {
         from,
         to: leader,
         may_repeat: false,
     };
-    let handle = |process: Process| async move { own_read_index(&process).await };
+    let handle = |process: Process| async move { local_read_index(&process).await };
     cluster.call(route, INDEX_TIMEOUT, handle).await.ok()?
 }
 
 /// The read index of a leader.
-async fn own_read_index(process: &Process) -> Option<u64> {
-    if is_planted(Mistake::LeaderReadsAlone) && process.raft.is_leader() {
+async fn local_read_index(process: &Process) -> Option<u64> {
+    if is_enabled(Mutation::LeaderReadsAlone) && process.raft.is_leader() {
         return Some(0);
     }
     let linearizer = process.raft.get_read_linearizer(POLICY);

@@ -9,7 +9,7 @@ use std::time::Duration;
 use openraft::EntryPayload;
 use parking_lot::Mutex;
 
-use crate::invariants::{Ending, Invariant, Violation, every_invariant};
+use crate::invariants::{FinalState, Invariant, Violation, all_invariants};
 #[doc(hidden)]
 pub use crate::model::{AppliedEntry, Event};
 use crate::model::{Entry, NodeId};
@@ -28,16 +28,16 @@ struct Inner {
     counts: BTreeMap<&'static str, u64>,
     faults: Vec<String>,
     trace: DefaultHasher,
-    prints: bool,
+    print_events: bool,
     log: BTreeMap<u64, Entry>,
 }
 
 impl Record {
     /// An empty one; `prints` every event to the standard error if that is wanted.
-    pub fn new(prints: bool) -> Self {
+    pub fn new(print_events: bool) -> Self {
         let inner = Inner {
-            invariants: every_invariant(),
-            prints,
+            invariants: all_invariants(),
+            print_events,
             ..Inner::default()
         };
         Self {
@@ -52,13 +52,13 @@ impl Record {
     }
 
     /// Counts one more `what`.
-    pub fn count(&self, what: &'static str) {
-        self.count_many(what, 1);
+    pub fn count(&self, name: &'static str) {
+        self.count_many(name, 1);
     }
 
     /// Counts `more` of `what`.
-    pub fn count_many(&self, what: &'static str, more: u64) {
-        *self.inner.lock().counts.entry(what).or_default() += more;
+    pub fn count_many(&self, name: &'static str, amount: u64) {
+        *self.inner.lock().counts.entry(name).or_default() += amount;
     }
 
     /// The entries that were applied anywhere, in order.
@@ -78,13 +78,13 @@ impl Record {
     }
 
     /// Lets every invariant look at the end.
-    pub fn end(&self, ending: &Ending) {
+    pub fn check_final_state(&self, final_state: &FinalState) {
         let at = runtime::now().since_start();
         let mut inner = self.inner.lock();
         let mut invariants = std::mem::take(&mut inner.invariants);
         for invariant in &mut invariants {
-            if let Err(detail) = invariant.at_end(ending) {
-                inner.violated(invariant.name(), at, detail);
+            if let Err(detail) = invariant.at_end(final_state) {
+                inner.add_violation(invariant.name(), at, detail);
             }
         }
         inner.invariants = invariants;
@@ -115,15 +115,15 @@ impl Inner {
     fn add(&mut self, at: Duration, event: Event) {
         let mut line = String::new();
         // Writing to a text never fails.
-        let _ = write!(line, "{:>9.4} {}", at.as_secs_f64(), event.line());
+        let _ = write!(line, "{:>9.4} {}", at.as_secs_f64(), event.trace_line());
         self.trace.write(line.as_bytes());
-        if self.prints {
+        if self.print_events {
             eprintln!("{line}");
         }
         let mut invariants = std::mem::take(&mut self.invariants);
         for invariant in &mut invariants {
             if let Err(detail) = invariant.see(&event) {
-                self.violated(invariant.name(), at, detail);
+                self.add_violation(invariant.name(), at, detail);
             }
         }
         self.invariants = invariants;
@@ -143,7 +143,7 @@ impl Inner {
         }
     }
 
-    fn violated(&mut self, invariant: &'static str, at: Duration, detail: String) {
+    fn add_violation(&mut self, invariant: &'static str, at: Duration, detail: String) {
         if self.violations.iter().all(|violation| violation.invariant != invariant) {
             self.violations.push(Violation { invariant, at, detail });
         }

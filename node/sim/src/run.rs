@@ -7,10 +7,11 @@ use std::time::Duration;
 use confman_replication::settings;
 use rand::RngExt as _;
 
-use crate::clients::{Client, setup};
+use crate::clients::{Client, setup_commands};
 use crate::cluster::Cluster;
-use crate::faults::{Faults, mend};
-use crate::invariants::{Ending, Violation};
+pub use crate::compat::run::*;
+use crate::faults::{FaultInjector, clear_faults};
+use crate::invariants::{FinalState, Violation};
 use crate::model::{Event, StoredState};
 use crate::record::Record;
 use crate::runtime::{self, Owner, kill, new_owner, now, sleep, spawn_for, take_panics};
@@ -18,9 +19,9 @@ use crate::runtime::{self, Owner, kill, new_owner, now, sleep, spawn_for, take_p
 /// Clients at once.
 const CLIENTS: u64 = 4;
 /// How long a new cluster may take to be ready.
-const SETUP_LIMIT: Duration = Duration::from_secs(20);
+const SETUP_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a cluster may take to recover.
-const RECOVERY_LIMIT: Duration = Duration::from_mins(1);
+const RECOVERY_TIMEOUT: Duration = Duration::from_mins(1);
 /// Entries that stay in the log behind a snapshot: few, so that snapshots are sent.
 const KEEP_ENTRIES: u64 = 5;
 
@@ -52,8 +53,8 @@ pub struct Report {
 
 impl Report {
     /// How often `what` happened.
-    pub fn count(&self, what: &str) -> u64 {
-        self.counts.get(what).copied().unwrap_or(0)
+    pub fn count(&self, name: &str) -> u64 {
+        self.counts.get(name).copied().unwrap_or(0)
     }
 }
 
@@ -63,8 +64,8 @@ impl fmt::Display for Report {
         for fault in &self.faults {
             writeln!(formatter, "  {fault}")?;
         }
-        for (what, count) in &self.counts {
-            writeln!(formatter, "  {count:>6} {what}")?;
+        for (name, count) in &self.counts {
+            writeln!(formatter, "  {count:>6} {name}")?;
         }
         for violation in &self.violations {
             writeln!(formatter, "  {violation}")?;
@@ -77,7 +78,7 @@ impl fmt::Display for Report {
 pub fn run(options: Options) -> Report {
     let record = Record::new(options.prints);
     let recorded = record.clone();
-    if let Err(stalled) = runtime::run(options.seed, story(record.clone(), options.disturbed_for)) {
+    if let Err(stalled) = runtime::run(options.seed, simulate(record.clone(), options.disturbed_for)) {
         record.add(Event::Stuck(stalled.to_string()));
     }
     Report {
@@ -91,61 +92,61 @@ pub fn run(options: Options) -> Report {
 
 /// Plays `scene` with a new cluster of `count` members that nothing else disturbs, and lets it recover: what came of the
 /// scene, and what was violated. None if the simulation came to a standstill.
-pub fn play<T, S>(count: u32, scene: impl FnOnce(Cluster) -> S + Send + 'static) -> (Option<T>, Vec<Violation>)
+pub fn run_scenario<T, S>(count: u32, scene: impl FnOnce(Cluster) -> S + Send + 'static) -> (Option<T>, Vec<Violation>)
 where
     T: Send + 'static,
     S: Future<Output = T> + Send + 'static,
 {
     let record = Record::new(false);
     let recorded = record.clone();
-    let played = runtime::run(u64::from(count), async move {
+    let result = runtime::run(u64::from(count), async move {
         let cluster = new_cluster(&record);
-        if !begin(&cluster, count).await {
+        if !bootstrap(&cluster, count).await {
             record.add(Event::Stuck("a new cluster is not ready in time".to_owned()));
         }
-        let played = scene(cluster.clone()).await;
+        let result = scene(cluster.clone()).await;
         recover(&cluster).await;
-        end(&cluster);
-        played
+        check_final_state(&cluster);
+        result
     });
-    (played.ok(), recorded.violations())
+    (result.ok(), recorded.violations())
 }
 
 fn new_cluster(record: &Record) -> Cluster {
-    let config =
-        settings::config("sim", KEEP_ENTRIES, settings::Pace::default()).expect("the node starts with these settings");
+    let config = settings::config("sim", KEEP_ENTRIES, settings::RaftTiming::default())
+        .expect("the node starts with these settings");
     Cluster::new(config, record.clone())
 }
 
-async fn story(record: Record, disturbed_for: Duration) {
+async fn simulate(record: Record, disturbed_for: Duration) {
     let cluster = new_cluster(&record);
     let count = if runtime::random().random_bool(0.5) { 3 } else { 5 };
-    if begin(&cluster, count).await {
-        disturb(&cluster, disturbed_for).await;
+    if bootstrap(&cluster, count).await {
+        run_with_faults(&cluster, disturbed_for).await;
         recover(&cluster).await;
     } else {
         record.add(Event::Stuck("a new cluster is not ready in time".to_owned()));
     }
-    end(&cluster);
+    check_final_state(&cluster);
 }
 
 /// Makes a cluster of `count` members and its namespaces.
-async fn begin(cluster: &Cluster, count: u32) -> bool {
-    let addresses: Vec<String> = (0..count).map(|_| cluster.add_place().0).collect();
+async fn bootstrap(cluster: &Cluster, count: u32) -> bool {
+    let addresses: Vec<String> = (0..count).map(|_| cluster.add_host().0).collect();
     for address in &addresses {
         cluster.start(address).await;
     }
     let Some(first) = cluster.processes().first().cloned() else {
         return false;
     };
-    let everybody = cluster.everybody();
+    let members = cluster.initial_members();
     let raft = first.raft.clone();
-    drop(spawn_for(first.owner, async move { raft.initialize(everybody).await }));
+    drop(spawn_for(first.owner, async move { raft.initialize(members).await }));
     let mut client = Client::new(cluster.clone(), 0);
-    for command in setup() {
-        let give_up = now() + SETUP_LIMIT;
+    for command in setup_commands() {
+        let deadline = now() + SETUP_TIMEOUT;
         while !matches!(client.write(command.clone()).await, Some(Ok(_))) {
-            if now() > give_up {
+            if now() > deadline {
                 return false;
             }
         }
@@ -153,29 +154,35 @@ async fn begin(cluster: &Cluster, count: u32) -> bool {
     true
 }
 
-async fn disturb(cluster: &Cluster, disturbed_for: Duration) {
+async fn run_with_faults(cluster: &Cluster, disturbed_for: Duration) {
     let clients = start_clients(cluster);
-    let troublemaker = new_owner();
-    drop(spawn_for(troublemaker, Faults::new(cluster.clone()).disturb_network()));
-    drop(spawn_for(troublemaker, Faults::new(cluster.clone()).disturb_members()));
+    let injector = new_owner();
+    drop(spawn_for(
+        injector,
+        FaultInjector::new(cluster.clone()).inject_network_faults(),
+    ));
+    drop(spawn_for(
+        injector,
+        FaultInjector::new(cluster.clone()).inject_member_faults(),
+    ));
     let until = now() + disturbed_for;
     while now() < until {
         sleep(Duration::from_millis(100)).await;
-        tell_panics(cluster);
+        record_panics(cluster);
     }
-    kill(troublemaker);
+    kill(injector);
     kill(clients);
 }
 
 fn start_clients(cluster: &Cluster) -> Owner {
     let owner = new_owner();
     for number in 1..=CLIENTS {
-        drop(spawn_for(owner, Client::new(cluster.clone(), number).work()));
+        drop(spawn_for(owner, Client::new(cluster.clone(), number).run()));
     }
     owner
 }
 
-fn tell_panics(cluster: &Cluster) {
+fn record_panics(cluster: &Cluster) {
     for panicked in take_panics() {
         let owner = panicked.owner;
         let processes = cluster.processes();
@@ -189,29 +196,29 @@ fn tell_panics(cluster: &Cluster) {
 
 /// Ends the faults and waits until the cluster is as it should be.
 async fn recover(cluster: &Cluster) {
-    let began = now();
+    let started = now();
     let mut client = Client::new(cluster.clone(), CLIENTS + 1);
     let mut reason = "nothing was written".to_owned();
-    while now() - began < RECOVERY_LIMIT {
-        mend(cluster).await;
-        tell_panics(cluster);
+    while now() - started < RECOVERY_TIMEOUT {
+        clear_faults(cluster).await;
+        record_panics(cluster);
         if let Some(Ok(_)) = client.write_directly().await {
             sleep(Duration::from_secs(1)).await;
-            match unsettled(cluster) {
+            match convergence_problem(cluster) {
                 None => return,
                 Some(found) => reason = found,
             }
         }
         sleep(Duration::from_millis(200)).await;
     }
-    let limit = RECOVERY_LIMIT.as_secs();
+    let limit = RECOVERY_TIMEOUT.as_secs();
     cluster
         .record
         .add(Event::Stuck(format!("not recovered after {limit} s: {reason}")));
 }
 
 /// What is not as it should be yet.
-fn unsettled(cluster: &Cluster) -> Option<String> {
+fn convergence_problem(cluster: &Cluster) -> Option<String> {
     let Some(leader) = cluster.leader().and_then(|id| cluster.process(id)) else {
         return Some("nobody leads".to_owned());
     };
@@ -237,7 +244,7 @@ fn unsettled(cluster: &Cluster) -> Option<String> {
 }
 
 /// Stops everybody and lets the invariants look at what is left.
-fn end(cluster: &Cluster) {
+fn check_final_state(cluster: &Cluster) {
     let log = cluster.record.log();
     let mut replay = StoredState::default();
     for entry in &log {
@@ -247,11 +254,13 @@ fn end(cluster: &Cluster) {
     let members = processes
         .iter()
         .map(|process| (process.id, process.state.lock().clone()));
-    let ending = Ending {
+    let final_state = FinalState {
         log,
         replay,
         members: members.collect(),
     };
-    cluster.record.count_many("entries committed", ending.log.len() as u64);
-    cluster.record.end(&ending);
+    cluster
+        .record
+        .count_many("entries committed", final_state.log.len() as u64);
+    cluster.record.check_final_state(&final_state);
 }

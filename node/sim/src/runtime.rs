@@ -14,8 +14,11 @@ use openraft::{OptionalSend, TokioRuntime};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 
+pub use crate::compat::runtime::*;
 use executor::TaskId;
-pub use executor::{Owner, Panicked, Stalled, WORLD, kill, new_owner, pause, resume, run, spawn_for, take_panics};
+pub use executor::{
+    GLOBAL_OWNER, Owner, StallError, TaskPanic, kill, new_owner, pause, resume, run, spawn_for, take_panics,
+};
 
 /// A point in simulated time: since the beginning of the run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -111,7 +114,7 @@ impl Sleep {
 impl Drop for Sleep {
     fn drop(&mut self) {
         if let Some(timer) = self.timer {
-            executor::forget_timer(self.until.0, timer);
+            executor::cancel_timer(self.until.0, timer);
         }
     }
 }

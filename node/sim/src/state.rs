@@ -11,29 +11,30 @@ use parking_lot::Mutex;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
+pub use crate::compat::state::*;
 #[doc(hidden)]
 pub use crate::model::StoredState;
 use crate::model::{
-    Answer, Entry, Event, LogId, NodeId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, position_of,
+    Entry, EntryResult, Event, LogId, NodeId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, log_position,
 };
-use crate::planted::{Mistake, is_planted};
+use crate::mutation::{Mutation, is_enabled};
 use crate::record::Record;
 use crate::runtime;
 use crate::volume::Volume;
 
 /// One batch of so many is written to the volume.
-const BATCHES_A_WRITE: u32 = 8;
+const BATCHES_PER_FLUSH: u32 = 8;
 
 /// One member's Raft.
 pub type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
 /// The state of a running process, as its readers see it.
-pub type Visible = Arc<Mutex<StoredState>>;
+pub type SharedState = Arc<Mutex<StoredState>>;
 
 /// What openraft drives.
 pub struct StateMachine {
     member: NodeId,
-    visible: Visible,
+    visible: SharedState,
     volume: Volume,
     record: Record,
     random: SmallRng,
@@ -52,21 +53,21 @@ impl StateMachine {
     }
 
     /// What readers see.
-    pub fn visible(&self) -> Visible {
+    pub fn shared_state(&self) -> SharedState {
         Arc::clone(&self.visible)
     }
 
-    fn apply_one(&self, entry: &Entry) -> io::Result<Answer> {
+    fn apply_one(&self, entry: &Entry) -> io::Result<EntryResult> {
         let is_proposal = matches!(entry.payload, EntryPayload::Normal(_));
-        let position = position_of(&entry.log_id);
+        let position = log_position(&entry.log_id);
         if is_proposal && self.volume.is_damaged() {
-            if !is_planted(Mistake::DamagedEntrySkipped) {
+            if !is_enabled(Mutation::DamagedEntrySkipped) {
                 return Err(io::Error::other("an entry is damaged"));
             }
             self.volume.repair();
             self.visible.lock().applied = Some(entry.log_id);
             let verdict = None;
-            return Ok(Answer { position, verdict });
+            return Ok(EntryResult { position, verdict });
         }
         let applied = self.visible.lock().apply(entry);
         let verdict = applied.verdict.clone();
@@ -74,7 +75,7 @@ impl StateMachine {
             member: self.member,
             applied: Box::new(applied),
         });
-        Ok(Answer { position, verdict })
+        Ok(EntryResult { position, verdict })
     }
 }
 
@@ -91,16 +92,16 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     where
         S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
-        let mut answers = Vec::new();
+        let mut results = Vec::new();
         while let Some((entry, responder)) = entries.try_next().await? {
-            answers.push((self.apply_one(&entry)?, responder));
+            results.push((self.apply_one(&entry)?, responder));
         }
-        if self.random.random_ratio(1, BATCHES_A_WRITE) {
+        if self.random.random_ratio(1, BATCHES_PER_FLUSH) {
             self.volume.write_state(&self.visible.lock());
         }
-        for (answer, responder) in answers {
+        for (result, responder) in results {
             if let Some(responder) = responder {
-                responder.send(answer);
+                responder.send(result);
             }
         }
         Ok(())
@@ -114,7 +115,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn install_snapshot(&mut self, _meta: &SnapshotMeta, snapshot: Arc<StoredState>) -> io::Result<()> {
-        if is_planted(Mistake::SnapshotHalfInstalled) {
+        if is_enabled(Mutation::SnapshotHalfInstalled) {
             let memory = self.visible.lock().memory.clone();
             let half = StoredState {
                 memory,
@@ -134,7 +135,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
-        Ok(self.volume.snapshot().map(whole))
+        Ok(self.volume.snapshot().map(to_snapshot))
     }
 }
 
@@ -156,11 +157,11 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
         {
             self.volume.write_snapshot(&self.state);
         }
-        Ok(whole(Arc::clone(&self.state)))
+        Ok(to_snapshot(Arc::clone(&self.state)))
     }
 }
 
-fn whole(state: Arc<StoredState>) -> Snapshot {
+fn to_snapshot(state: Arc<StoredState>) -> Snapshot {
     Snapshot {
         meta: SnapshotMeta {
             last_log_id: state.applied,

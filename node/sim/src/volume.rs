@@ -14,10 +14,11 @@ use parking_lot::Mutex;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
+pub use crate::compat::volume::*;
 use crate::model::{Entry, LogId, StoredState, TypeConfig, Vote};
-use crate::planted::{Mistake, is_planted};
+use crate::mutation::{Mutation, is_enabled};
 use crate::runtime;
-use image::Image;
+use image::LogImage;
 pub use log::Log;
 
 /// How long a sync takes on a sound volume, in microseconds.
@@ -27,7 +28,7 @@ const SLOW_SYNC_MICROS: RangeInclusive<u64> = 100_000..=900_000;
 
 /// What a crash did to a volume.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Lost {
+pub struct LostWrites {
     /// Entries that were appended and not synced.
     pub entries: usize,
     /// Votes that were not synced.
@@ -42,9 +43,9 @@ pub struct Volume {
 
 struct Contents {
     /// The log as its process sees it.
-    visible: Image,
+    visible: LogImage,
     /// The log as it is after a crash.
-    durable: Image,
+    durable: LogImage,
     queue: VecDeque<Write>,
     is_syncing: bool,
     state: Arc<StoredState>,
@@ -67,8 +68,8 @@ impl Volume {
     /// A new one, with nothing on it.
     pub fn empty() -> Self {
         let contents = Contents {
-            visible: Image::default(),
-            durable: Image::default(),
+            visible: LogImage::default(),
+            durable: LogImage::default(),
             queue: VecDeque::new(),
             is_syncing: false,
             state: Arc::default(),
@@ -105,7 +106,7 @@ impl Volume {
         let applied = contents.state.applied;
         let in_snapshot = contents.snapshot.as_ref().and_then(|snapshot| snapshot.applied);
         let is_ahead = applied > contents.visible.last() && in_snapshot < applied;
-        if is_ahead && !is_planted(Mistake::SnapshotBehindTheState) {
+        if is_ahead && !is_enabled(Mutation::SnapshotBehindTheState) {
             contents.snapshot = Some(Arc::clone(&contents.state));
         }
     }
@@ -122,18 +123,18 @@ impl Volume {
     }
 
     /// Its process is gone. Of what was not synced, a few of the first writes may have come through.
-    pub fn crash(&self) -> Lost {
+    pub fn crash(&self) -> LostWrites {
         let mut contents = self.contents.lock();
         let queue = std::mem::take(&mut contents.queue);
-        let most = queue.len();
-        let survive = if contents.random.random_bool(0.3) {
-            contents.random.random_range(0..=most)
+        let pending = queue.len();
+        let surviving = if contents.random.random_bool(0.3) {
+            contents.random.random_range(0..=pending)
         } else {
             0
         };
-        let mut lost = Lost::default();
+        let mut lost = LostWrites::default();
         for (number, write) in queue.into_iter().enumerate() {
-            if number < survive {
+            if number < surviving {
                 contents.durable.write(&write);
                 continue;
             }
@@ -157,11 +158,11 @@ impl Volume {
     pub fn write_state(&self, state: &StoredState) {
         let mut contents = self.contents.lock();
         let mut state = state.clone();
-        if is_planted(Mistake::AppliedOutsideTheBatch) {
+        if is_enabled(Mutation::AppliedOutsideTheBatch) {
             state.applied = contents.state.applied;
         }
-        if is_planted(Mistake::CallsOutsideTheBatch) {
-            state.forget_calls();
+        if is_enabled(Mutation::CallsOutsideTheBatch) {
+            state.clear_idempotency_records();
         }
         contents.state = Arc::new(state);
     }
@@ -181,7 +182,7 @@ impl Volume {
     }
 
     /// Puts `write` behind what waits to be synced.
-    fn queue(&self, write: Write) {
+    fn enqueue(&self, write: Write) {
         let mut contents = self.contents.lock();
         contents.queue.push_back(write);
         if !contents.is_syncing {
@@ -203,7 +204,7 @@ impl Volume {
                 synced
             };
             for write in synced {
-                write.done();
+                write.complete();
             }
         }
     }
@@ -225,7 +226,7 @@ impl Volume {
 
 impl Write {
     /// Tells whoever waits that it is durable.
-    fn done(self) {
+    fn complete(self) {
         match self {
             Self::Append(_, flushed) => flushed.io_completed(Ok(())),
             // Its process may be stopping.

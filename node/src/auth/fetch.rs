@@ -135,7 +135,7 @@ fn is_loopback(host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use confman_oidc_testing::{Mood, Server};
+    use confman_oidc_testing::{Behavior, Server};
 
     use super::*;
 
@@ -148,9 +148,9 @@ mod tests {
         assert!(server.last_request().contains("user-agent: confman-node/"));
         let plain = get(&url.replace("https", "http"), &tls, None).await;
         assert!(matches!(plain, Err(FetchError::Url(_))), "{plain:?}");
-        server.set_mood(Mood::Endless);
+        server.set_behavior(Behavior::OversizedBody);
         assert!(matches!(get(&url, &tls, None).await, Err(FetchError::Rubbish { .. })));
-        server.set_mood(Mood::Redirecting);
+        server.set_behavior(Behavior::Redirecting);
         let moved = get(&url, &tls, None).await;
         assert!(
             matches!(

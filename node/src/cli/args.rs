@@ -12,7 +12,7 @@ use confman_core::ids::{ClusterId, NamespacePath, Timestamp};
 use confman_core::webhook::Network;
 
 use crate::auth::service_accounts::KeyDiscovery;
-use crate::raft::Pace;
+use crate::raft::RaftTiming;
 use crate::tasks::backup::Destination;
 use crate::tasks::webhooks;
 use crate::tasks::webhooks::address::AddressRules;
@@ -132,12 +132,12 @@ pub struct RunArgs {
     #[arg(long, env = "CONFMAN_KEEP_LOG_ENTRIES", default_value_t = 200_000)]
     pub keep_log_entries: u64,
     /// The leader's heartbeat interval in milliseconds: 50 to 1000. Use the same value on every node.
-    #[arg(long, env = "CONFMAN_HEARTBEAT_MILLISECONDS", default_value_t = Pace::default().heartbeat,
+    #[arg(long, env = "CONFMAN_HEARTBEAT_MILLISECONDS", default_value_t = RaftTiming::default().heartbeat,
         value_parser = clap::value_parser!(u64).range(50..=1000))]
     pub heartbeat_milliseconds: u64,
     /// Minimum election timeout in milliseconds: 100 to 10000, and at least twice the heartbeat interval. The maximum
     /// is 7/4 of it. Followers replace a leader that is silent for the sum of both.
-    #[arg(long, env = "CONFMAN_ELECTION_TIMEOUT_MILLISECONDS", default_value_t = Pace::default().election_timeout,
+    #[arg(long, env = "CONFMAN_ELECTION_TIMEOUT_MILLISECONDS", default_value_t = RaftTiming::default().election_timeout,
         value_parser = clap::value_parser!(u64).range(100..=10_000))]
     pub election_timeout_milliseconds: u64,
     /// Free disk space in bytes below which writes are refused; capped at an eighth of the volume.

@@ -34,7 +34,7 @@ use crate::budget::MemoryBudget;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::node::{ApiKeySource, Node, NodeOptions};
-use crate::raft::Pace;
+use crate::raft::RaftTiming;
 use crate::raft::propose::Origin;
 use crate::tasks::watch::WatchLimits;
 use crate::tasks::webhooks;
@@ -119,7 +119,7 @@ pub async fn start(folder: &Path, port: u16, key: &str, webhooks: webhooks::Opti
         cluster_id: cluster_id.clone(),
         snapshot_log_bytes: 64 << 20,
         keep_log_entries: 200_000,
-        pace: Pace::default(),
+        pace: RaftTiming::default(),
         disk_reserve_bytes: crate::cli::args::default_disk_reserve_bytes(),
         compare_interval: crate::cli::args::DEFAULT_COMPARE_INTERVAL,
         rollback_window: Duration::ZERO,

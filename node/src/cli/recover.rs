@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use confman_api::cluster::BackupView;
 use confman_core::cluster::{RecoveryCause, StampKey};
 use confman_core::ids::ClusterId;
-use confman_store::{NewCluster, RebuildError, Rebuilt};
+use confman_store::{NewCluster, RebuildError, RebuildSummary};
 
 use super::args::{BackupsArgs, NewClusterArgs, RecoverArgs, RestoreArgs};
 use super::run::block_on;
@@ -94,7 +94,7 @@ pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
         };
         let backup = fetch::find(&args.backup_url, &wanted).await?;
         let name = backup.name.clone();
-        let fetched = fetch::fetch(&args.backup_url, backup, &restore.place())
+        let fetched = fetch::fetch(&args.backup_url, backup, &restore.download_dir())
             .await
             .with_context(|| format!("cannot download the backup {name}"))?;
         let source = (fetched.snapshot.as_ref(), fetched.entries()?);
@@ -192,7 +192,7 @@ fn read_stamp_keys(file: &Path) -> anyhow::Result<Vec<StampKey>> {
     serde_json::from_slice(&text).with_context(|| format!("{} is no list of stamp keys", file.display()))
 }
 
-fn report(args: &NewClusterArgs, rebuilt: &Rebuilt) -> anyhow::Result<()> {
+fn report(args: &NewClusterArgs, rebuilt: &RebuildSummary) -> anyhow::Result<()> {
     let mut out = std::io::stdout();
     writeln!(
         out,

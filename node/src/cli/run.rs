@@ -13,7 +13,7 @@ use crate::egress::EgressProxy;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::net::tls::TlsFolder;
 use crate::node::{Addresses, ApiKeySource, Node, NodeOptions};
-use crate::raft::Pace;
+use crate::raft::RaftTiming;
 use crate::tasks::watch::WatchLimits;
 use crate::tasks::webhooks::address::local_ipv6_networks;
 use crate::telemetry::spans;
@@ -108,7 +108,7 @@ fn options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
         cluster_id: args.cluster_id,
         snapshot_log_bytes: args.snapshot_log_bytes,
         keep_log_entries: args.keep_log_entries,
-        pace: Pace {
+        pace: RaftTiming {
             heartbeat: args.heartbeat_milliseconds,
             election_timeout: args.election_timeout_milliseconds,
         },

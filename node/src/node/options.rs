@@ -12,7 +12,7 @@ use crate::egress::EgressProxy;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::net::tls::TlsFolder;
-use crate::raft::Pace;
+use crate::raft::RaftTiming;
 use crate::tasks::backup::Destination;
 use crate::tasks::watch::WatchLimits;
 
@@ -71,7 +71,7 @@ pub struct NodeOptions {
     /// Entries that stay in the log behind a snapshot.
     pub keep_log_entries: u64,
     /// How soon a silent leader is replaced; the same on every node.
-    pub pace: Pace,
+    pub pace: RaftTiming,
     /// Bytes of the volume that stay free: writes are refused before they would be used.
     pub disk_reserve_bytes: u64,
     /// Time between two comparisons of the replicas.

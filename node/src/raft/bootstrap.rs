@@ -30,7 +30,7 @@ use tonic::{Request, Response, Status};
 
 use super::Raft;
 use super::peers::Peers;
-use super::propose::{Answered, Origin, ProposeError, Proposer};
+use super::propose::{Origin, ProposeError, Proposer, WriteResult};
 use super::service::bootstrap_client::BootstrapClient;
 use super::wire::{CallHeaders, Frame, HelloRequest, HelloResponse};
 
@@ -113,7 +113,7 @@ impl Bootstrap {
     }
 
     /// Bootstraps the cluster, or answers what came of it when it exists.
-    pub async fn initialise(&self, mut body: InitialiseRequest, origin: Origin) -> Result<Answered, Problem> {
+    pub async fn initialise(&self, mut body: InitialiseRequest, origin: Origin) -> Result<WriteResult, Problem> {
         let _turn = self.inner.one_at_a_time.lock().await;
         let known = self.inner.parts.state.cluster();
         self.check_cluster(&body, known.as_deref())?;
@@ -265,7 +265,7 @@ impl Bootstrap {
         body: InitialiseRequest,
         initial_version: Option<u16>,
         origin: Origin,
-    ) -> Result<Answered, Problem> {
+    ) -> Result<WriteResult, Problem> {
         let leader = self.inner.parts.raft.wait(Some(FIRST_LEADER_TIMEOUT));
         // Without a leader by then, proposing says so.
         let _ = leader
@@ -308,7 +308,7 @@ impl Bootstrap {
     /// Index up to which `id` is known to have had the log, by the last comparison or since this node led.
     fn kept_by(&self, id: NodeId) -> u64 {
         let BootstrapParts { state, peers, .. } = &self.inner.parts;
-        state.kept_by(id).max(peers.kept_by(id))
+        state.durable_index_of(id).max(peers.kept_by(id))
     }
 }
 

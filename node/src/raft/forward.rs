@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use confman_api::limits;
-use confman_replication::write::{Attempt, FORWARD_GRACE, Forwarding, Timeouts};
+use confman_replication::write::{FORWARD_GRACE, ForwardWait, Timeouts, WriteAttempt};
 use confman_store::Member;
 use confman_store::types::NodeId;
 use parking_lot::Mutex;
@@ -31,7 +31,7 @@ pub(crate) fn timeouts() -> Timeouts {
 /// One write that waits to be sent.
 struct Job {
     write: Forwarded,
-    answer: oneshot::Sender<Attempt>,
+    answer: oneshot::Sender<WriteAttempt>,
     /// Set by whoever comes first: the stream that sends it, or the writer that takes it back.
     is_taken: Arc<AtomicBool>,
 }
@@ -66,9 +66,9 @@ impl Forwarder {
         member: &Member,
         write: Forwarded,
         is_replaced: impl Fn() -> bool,
-    ) -> Attempt {
+    ) -> WriteAttempt {
         let Some(lane) = self.lane(id, member) else {
-            return Attempt::NotLeader;
+            return WriteAttempt::NotLeader;
         };
         let (answer, mut wait) = oneshot::channel();
         let is_taken = Arc::<AtomicBool>::default();
@@ -78,12 +78,12 @@ impl Forwarder {
             is_taken: Arc::clone(&is_taken),
         };
         if lane.send(job).await.is_err() {
-            return Attempt::NotLeader;
+            return WriteAttempt::NotLeader;
         }
-        let mut forwarding = Forwarding::new(timeouts());
+        let mut forwarding = ForwardWait::new(timeouts());
         loop {
             if let Ok(answer) = tokio::time::timeout(FORWARD_GRACE, &mut wait).await {
-                return answer.unwrap_or_else(|_| Attempt::Unknown("the node is stopping".to_owned()));
+                return answer.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned()));
             }
             if let Some(attempt) = forwarding.tick(is_replaced(), || !is_taken.swap(true, Ordering::Relaxed)) {
                 return attempt;

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use confman_replication::progress::{heard_ago, matched_index};
+use confman_replication::progress::{matched_index, time_since_last_response};
 use confman_store::types::NodeId;
 use confman_store::{StoreStats, TypeConfig};
 use openraft::RaftMetrics;
@@ -131,7 +131,7 @@ pub fn can_lead(raft: &Raft, id: NodeId) -> bool {
 }
 
 fn was_heard_lately(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> bool {
-    heard_ago(metrics, id).is_some_and(|ago| ago < RECENTLY)
+    time_since_last_response(metrics, id).is_some_and(|ago| ago < RECENTLY)
 }
 
 /// The voter with the highest matched index among those that `may` lead and were heard lately; none if this node does not lead or is

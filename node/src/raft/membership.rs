@@ -18,7 +18,9 @@ use bytes::Bytes;
 use confman_api::limits;
 use confman_core::principal::Principal;
 use confman_replication::leader::retry_after;
-use confman_replication::membership::{self as plan, Admission, CHANGE_TIMEOUT, Found, QUORUM_WAIT, Removal, Step};
+use confman_replication::membership::{
+    self as plan, CHANGE_TIMEOUT, JoinDecision, MembershipAction, QUORUM_TIMEOUT, RemovalPlan, VolumeInfo,
+};
 use confman_replication::progress::has_quorum;
 use confman_store::types::{LogId, NodeId};
 use confman_store::{Member, StateReader, TypeConfig};
@@ -41,7 +43,7 @@ use super::wire::{Frame, HelloResponse, MembershipAsk, MembershipRequest, Member
 /// How long one node waits for another that changes the membership.
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
-type View = plan::View<LogId>;
+type View = plan::ObservedMembership<LogId>;
 
 /// Changes the membership. Cheap to clone.
 #[derive(Clone)]
@@ -114,7 +116,7 @@ impl Membership {
     pub async fn change_here(&self, ask: &MembershipAsk, by: &str) -> Result<Changed, MembershipError> {
         let _turn = self.inner.one_at_a_time.lock().await;
         let mut view = self.view().ok_or(MembershipError::NoLeader)?;
-        if let Step::FinishJoint { voters } = view.next() {
+        if let MembershipAction::FinishJoint { voters } = view.next_action() {
             // What an earlier leader has begun is decided; only then is it clear who is a member.
             self.submit(&view, ChangeMembers::ReplaceAllVoters(voters)).await?;
             view = self.view().ok_or(MembershipError::NoLeader)?;
@@ -136,11 +138,11 @@ impl Membership {
         let found = self.who_is_at(view, address).await;
         let found = found.map_err(|reason| MembershipError::Refused(format!("{address} cannot join: {reason}")))?;
         let id = found.node_id;
-        match view.admission(id, address, found.empty, limits::MEMBERS.value) {
-            Admission::Add => self.add_learner(view, id, address).await,
-            Admission::Voter => Ok(Changed::Voter(id)),
-            Admission::Learner => Ok(Changed::Learner(id)),
-            Admission::Refused(reason) => Err(MembershipError::Refused(reason)),
+        match view.check_join(id, address, found.empty, limits::MEMBERS.value) {
+            JoinDecision::Add => self.add_learner(view, id, address).await,
+            JoinDecision::Voter => Ok(Changed::Voter(id)),
+            JoinDecision::Learner => Ok(Changed::Learner(id)),
+            JoinDecision::Refused(reason) => Err(MembershipError::Refused(reason)),
         }
     }
 
@@ -155,14 +157,14 @@ impl Membership {
     }
 
     async fn remove(&self, view: &View, id: NodeId) -> Result<Changed, MembershipError> {
-        let change = match view.removal(id) {
-            Removal::NotFound => return Err(MembershipError::NotFound(id)),
-            Removal::Learner => ChangeMembers::RemoveNodes([id].into()),
-            Removal::Voter(voters) => {
+        let change = match view.plan_removal(id) {
+            RemovalPlan::NotFound => return Err(MembershipError::NotFound(id)),
+            RemovalPlan::Learner => ChangeMembers::RemoveNodes([id].into()),
+            RemovalPlan::Voter(voters) => {
                 self.check_quorum(&voters).await?;
                 ChangeMembers::ReplaceAllVoters(voters)
             }
-            Removal::Leader(voters) => {
+            RemovalPlan::Leader(voters) => {
                 self.check_quorum(&voters).await?;
                 // It goes by the hand of its successor, so that writers wait for a message and not for an election.
                 self.give_away().await?;
@@ -214,7 +216,7 @@ impl Membership {
         let voters = voters.clone();
         let majority = move |metrics: &RaftMetrics<TypeConfig>| has_quorum(metrics, &voters, asked.elapsed());
         let answered = raft
-            .wait(Some(QUORUM_WAIT))
+            .wait(Some(QUORUM_TIMEOUT))
             .metrics(majority, "a majority of the new voters")
             .await;
         answered.map(drop).map_err(|_| {
@@ -234,7 +236,7 @@ impl Membership {
                 found.understood()
             ));
         }
-        let volume = Found {
+        let volume = VolumeInfo {
             id: found.node_id,
             is_empty: found.empty,
             voted_for: found.voted_for,
@@ -246,7 +248,7 @@ impl Membership {
     /// The membership; none if this node does not lead.
     fn view(&self) -> Option<View> {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
-        plan::view(&metrics, |member| member.address.clone())
+        plan::observe(&metrics, |member| member.address.clone())
     }
 
     /// Changes the membership, if it still is the one that was looked at.
@@ -254,7 +256,7 @@ impl Membership {
         let change = self
             .inner
             .raft
-            .change_membership_if(change, false, [plan::unchanged(view)]);
+            .change_membership_if(change, false, [plan::unchanged_precondition(view)]);
         match tokio::time::timeout(CHANGE_TIMEOUT, change).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(RaftError::APIError(error))) => Err(self.was_begun(view, refused(error))),

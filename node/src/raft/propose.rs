@@ -11,8 +11,8 @@ use confman_api::limits;
 use confman_core::idempotency::Idempotency;
 use confman_core::proposal::{Command, Proposal};
 use confman_replication::leader::{Leader, await_change};
-pub use confman_replication::write::{Answered, ProposeError};
-use confman_replication::write::{Attempt, Next, Retries};
+pub use confman_replication::write::{ProposeError, WriteResult};
+use confman_replication::write::{RetryAction, RetryPolicy, WriteAttempt};
 use confman_store::types::NodeId;
 use confman_store::{EncodedProposal, Member, StoreStats, TypeConfig};
 use futures::StreamExt as _;
@@ -27,6 +27,7 @@ use super::clock_skew::Clock;
 use super::disk_space::Room;
 use super::validate::Judge;
 use crate::auth::credential::Credential;
+pub use crate::compat::raft_propose::*;
 use crate::raft::forward::request::Forwarded;
 use crate::raft::forward::{Forwarder, timeouts};
 use crate::raft::{Raft, leadership};
@@ -108,7 +109,7 @@ impl Proposer {
     }
 
     /// Writes `command` and waits until it is committed and applied on the leader.
-    pub async fn propose(&self, command: Command, origin: Origin) -> Result<Answered, ProposeError> {
+    pub async fn propose(&self, command: Command, origin: Origin) -> Result<WriteResult, ProposeError> {
         let name = command_name(&command);
         let span = Trace::current_span().child("propose", SpanKind::Internal);
         span.set("confman.command", name);
@@ -119,7 +120,7 @@ impl Proposer {
         result
     }
 
-    async fn route(&self, command: Command, origin: Origin, span: &Span) -> Result<Answered, ProposeError> {
+    async fn route(&self, command: Command, origin: Origin, span: &Span) -> Result<WriteResult, ProposeError> {
         let Origin {
             credential,
             trace_id,
@@ -128,7 +129,7 @@ impl Proposer {
         // Before it is forwarded: a leader with an older program could not even read it.
         if let Err(refused) = self.inner.checks.judge.check_understood(&command) {
             let position = self.inner.checks.judge.applied();
-            return Ok(Answered {
+            return Ok(WriteResult {
                 position,
                 verdict: Err(refused),
             });
@@ -141,7 +142,7 @@ impl Proposer {
             command,
         };
         let began = Instant::now();
-        let mut retries = Retries::new(timeouts());
+        let mut retries = RetryPolicy::new(timeouts());
         loop {
             let leader = Leader::for_write(&self.inner.raft.server_metrics().borrow_watched());
             let attempt = match leader {
@@ -154,18 +155,20 @@ impl Proposer {
                     };
                     self.forward(id, &member, forwarded, span).await
                 }
-                Leader::Unknown => Attempt::NotLeader,
+                Leader::Unknown => WriteAttempt::NotLeader,
             };
-            match retries.after(&attempt, began.elapsed()) {
-                Next::Backoff(pause) => sleep(pause).await,
-                Next::AwaitLeader(limit) => await_change::<TypeConfig>(self.inner.raft.server_metrics(), limit).await,
-                Next::Finish => return attempt.answer(),
+            match retries.next_action(&attempt, began.elapsed()) {
+                RetryAction::Backoff(pause) => sleep(pause).await,
+                RetryAction::AwaitLeader(limit) => {
+                    await_change::<TypeConfig>(self.inner.raft.server_metrics(), limit).await
+                }
+                RetryAction::Finish => return attempt.into_result(),
             }
         }
     }
 
     /// Writes `command` of this node itself, once and only while it leads; never forwards it.
-    pub async fn propose_here(&self, command: Command) -> Result<Answered, ProposeError> {
+    pub async fn propose_here(&self, command: Command) -> Result<WriteResult, ProposeError> {
         let name = command_name(&command);
         let started = Instant::now();
         let result = self.append_own(command).await;
@@ -173,7 +176,7 @@ impl Proposer {
         result
     }
 
-    async fn append_own(&self, command: Command) -> Result<Answered, ProposeError> {
+    async fn append_own(&self, command: Command) -> Result<WriteResult, ProposeError> {
         let _place = self.inner.places.try_acquire().map_err(|_| ProposeError::Overloaded)?;
         let proposal = Proposal {
             proposed_at: now(),
@@ -181,15 +184,15 @@ impl Proposer {
             idempotency: None,
             command,
         };
-        self.append(proposal, Span::default()).await.answer()
+        self.append(proposal, Span::default()).await.into_result()
     }
 
     /// Writes what a follower forwarded and its credentials allow; never forwards it again. One attempt a proposal, in
     /// order. Each span lasts until its attempt.
-    pub(crate) fn append_forwarded(&self, writes: Vec<(Proposal, Span)>) -> BoxStream<'static, Attempt> {
+    pub(crate) fn append_forwarded(&self, writes: Vec<(Proposal, Span)>) -> BoxStream<'static, WriteAttempt> {
         let wanted = u32::try_from(writes.len()).unwrap_or(u32::MAX);
         let Ok(places) = Arc::clone(&self.inner.places).try_acquire_many_owned(wanted) else {
-            return futures::stream::iter(vec![Attempt::Overloaded; writes.len()]).boxed();
+            return futures::stream::iter(vec![WriteAttempt::Overloaded; writes.len()]).boxed();
         };
         let offered: Vec<_> = writes
             .into_iter()
@@ -204,7 +207,7 @@ impl Proposer {
             .boxed()
     }
 
-    async fn forward(&self, id: NodeId, member: &Member, write: Forwarded, span: &Span) -> Attempt {
+    async fn forward(&self, id: NodeId, member: &Member, write: Forwarded, span: &Span) -> WriteAttempt {
         let span = span.child("forward to the leader", SpanKind::Client);
         let traceparent = span.ids().map(traceparent);
         let started = Instant::now();

@@ -90,7 +90,7 @@ impl Reporter {
         let kept = metrics
             .membership_config
             .voter_ids()
-            .map(|id| (id, known(id).max(state.kept_by(id))));
+            .map(|id| (id, known(id).max(state.durable_index_of(id))));
         kept.filter(|(_, index)| *index > 0).collect()
     }
 

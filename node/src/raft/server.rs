@@ -112,7 +112,7 @@ impl Peer for PeerService {
 
     async fn offer_snapshot(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         let manifest = wire::decode_snapshot_manifest(request.into_inner().body).map_err(undecodable)?;
-        let numbers = self.inbox.there(&manifest);
+        let numbers = self.inbox.existing_files(&manifest);
         let missing = (0..)
             .zip(&manifest.files)
             .filter(|(number, _)| numbers.binary_search(number).is_err());

@@ -106,5 +106,5 @@ pub fn not_ready(raft: &Raft, initialised: bool, up: Duration) -> Option<&'stati
 /// True if the disk of this node hangs while those of others do not: it lacks what is `committed`, as far as any leader has told. A majority
 /// has all of that on disk, so this is never true of all nodes, nor of a majority, however slow their disks are.
 pub fn is_left_behind_by_its_disk(stats: &StoreStats, committed: u64) -> bool {
-    stats.writes_for() > DISK_HANGS && stats.durable_index() < committed
+    stats.current_write_duration() > DISK_HANGS && stats.durable_index() < committed
 }

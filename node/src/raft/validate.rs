@@ -28,7 +28,7 @@ use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
-use confman_schema::{Held, Holding, NamespaceObject, SchemaCache};
+use confman_schema::{NamespaceObject, SchemaCache, SchemaSet, SchemaValue};
 use confman_store::{ReadError, SnapshotView, StateReader};
 use parking_lot::RwLock;
 
@@ -289,7 +289,7 @@ impl Judge {
     }
 
     /// In a hurry, leaves what takes long to be judged elsewhere.
-    fn check_quick(&self, holding: &Holding, object: &NamespaceObject) -> Result<(), JudgeError> {
+    fn check_quick(&self, holding: &SchemaSet, object: &NamespaceObject) -> Result<(), JudgeError> {
         if self.is_hurried && !holding.is_quick(object) {
             return Err(JudgeError::TakesLong);
         }
@@ -297,18 +297,18 @@ impl Judge {
     }
 
     /// Every schema that holds, together.
-    fn holding(&self, view: &SnapshotView<'_>, namespaces: &[&ConfigNamespace]) -> Result<Holding, JudgeError> {
+    fn holding(&self, view: &SnapshotView<'_>, namespaces: &[&ConfigNamespace]) -> Result<SchemaSet, JudgeError> {
         let mut compiled = Vec::with_capacity(namespaces.len());
         for namespace in namespaces {
             let text = own_text(view, namespace)?;
             compiled.extend(text.map(|text| self.compiled(view, &text)).transpose()?);
         }
-        Ok(Holding::new(compiled))
+        Ok(SchemaSet::new(compiled))
     }
 
     /// A value of `key` in `namespace` as the schemas see it: decrypted, where it can be.
-    fn held(&self, namespace: &NamespacePath, key: &ConfigKey, value: &ConfigValue) -> Held {
-        Held::of(&self.opened(namespace, key, value))
+    fn held(&self, namespace: &NamespacePath, key: &ConfigKey, value: &ConfigValue) -> SchemaValue {
+        SchemaValue::from_value(&self.opened(namespace, key, value))
     }
 
     fn opened<'v>(&self, namespace: &NamespacePath, key: &ConfigKey, value: &'v ConfigValue) -> Cow<'v, ConfigValue> {

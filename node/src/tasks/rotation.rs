@@ -11,8 +11,8 @@ use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{iter_lineage, schema_lineage};
 use confman_core::proposal::{Command, NoteRotation};
 use confman_core::state::StateView as _;
-use confman_schema::{Holding, SchemaCache};
-use confman_store::{LiveRange, NamespaceMap, ReadError, Room, StateReader};
+use confman_schema::{SchemaCache, SchemaSet};
+use confman_store::{LiveRange, NamespaceMap, PageBudget, ReadError, StateReader};
 use parking_lot::RwLock;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
@@ -134,7 +134,7 @@ impl Rotation {
         let mut found = BTreeMap::new();
         for path in namespaces.keys() {
             let holding = self.holding(&namespaces, path)?;
-            if holding.rotates() {
+            if holding.has_rotation_rules() {
                 found.insert(path.clone(), self.due_in(path, &holding, at)?);
             }
         }
@@ -143,7 +143,7 @@ impl Rotation {
         Ok(())
     }
 
-    fn due_in(&self, namespace: &NamespacePath, holding: &Holding, at: Timestamp) -> Result<DueKeys, ReadError> {
+    fn due_in(&self, namespace: &NamespacePath, holding: &SchemaSet, at: Timestamp) -> Result<DueKeys, ReadError> {
         let mut found = DueKeys::new();
         let mut after = None;
         loop {
@@ -160,7 +160,7 @@ impl Rotation {
                 };
                 found.extend(since.map(|since| (version.key.clone(), due(since))));
             };
-            let mut room = Room::for_items(PAGE);
+            let mut room = PageBudget::for_items(PAGE);
             let read = self.inner.state.read(|view| view.live_versions(range, &mut room, take));
             after = read?;
             if after.is_none() {
@@ -169,7 +169,7 @@ impl Rotation {
         }
     }
 
-    fn holding(&self, namespaces: &NamespaceMap, path: &NamespacePath) -> Result<Holding, ReadError> {
+    fn holding(&self, namespaces: &NamespaceMap, path: &NamespacePath) -> Result<SchemaSet, ReadError> {
         let lineage = lineage(namespaces, path);
         let mut schemas = Vec::new();
         for namespace in schema_lineage(iter_lineage(&lineage)) {
@@ -185,7 +185,7 @@ impl Rotation {
                 Err(error) => tracing::warn!(namespace = %namespace.path, %error, "a schema cannot be used"),
             }
         }
-        Ok(Holding::new(schemas))
+        Ok(SchemaSet::new(schemas))
     }
 
     /// Has the log note what is due and was not noted before; only as leader.
@@ -230,7 +230,7 @@ impl Rotation {
 }
 
 /// When `version` is as old as its schemas allow; none if they do not say.
-fn ends_at(version: &Version, holding: &Holding) -> Option<Timestamp> {
+fn ends_at(version: &Version, holding: &SchemaSet) -> Option<Timestamp> {
     let days = holding.key_rules(version.key.as_str()).rotation_days?;
     let age = i64::from(days) * MS_PER_DAY;
     Some(Timestamp::from_millis(

@@ -33,15 +33,15 @@ pub type ApplyObserver = Box<dyn Fn(ApplyStep<'_>) + Send + Sync>;
 
 /// At most one observer, given once.
 #[derive(Default)]
-pub(crate) struct Observed(OnceLock<ApplyObserver>);
+pub(crate) struct ObserverSlot(OnceLock<ApplyObserver>);
 
-impl Observed {
+impl ObserverSlot {
     pub(crate) fn set(&self, observer: ApplyObserver) {
         // The first one stays.
         drop(self.0.set(observer));
     }
 
-    pub(crate) fn step(&self, step: ApplyStep<'_>) {
+    pub(crate) fn notify(&self, step: ApplyStep<'_>) {
         if let Some(observer) = self.0.get() {
             observer(step);
         }

@@ -8,10 +8,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::codec::{self, CodecError};
+pub use crate::compat::backup::*;
 use crate::log_store::LogStore;
 use crate::model::{Entry, LogId};
 use crate::snapshot::{SnapshotDir, SnapshotError, build};
-use crate::state::StateShared;
+use crate::state::SharedState;
 
 /// Most bytes of one entry in a file: more than any proposal has.
 const MAX_ENTRY_BYTES: u32 = 64 << 20;
@@ -19,12 +20,12 @@ const MAX_ENTRY_BYTES: u32 = 64 << 20;
 /// Gathers what a backup holds. Cheap to clone.
 #[derive(Clone)]
 pub struct BackupSource {
-    state: Arc<StateShared>,
+    state: Arc<SharedState>,
     log: LogStore,
 }
 
 /// What a backup holds besides the file of log entries. The files of the snapshot stay as long as this lives.
-pub struct Gathered {
+pub struct BackupContents {
     /// The newest snapshot; none before the first, and then the log is whole.
     pub snapshot: Option<SnapshotDir>,
     /// The last applied entry.
@@ -58,7 +59,7 @@ pub enum BackupError {
 }
 
 impl BackupSource {
-    pub(crate) fn new(state: Arc<StateShared>, log: LogStore) -> Self {
+    pub(crate) fn new(state: Arc<SharedState>, log: LogStore) -> Self {
         Self { state, log }
     }
 
@@ -66,20 +67,20 @@ impl BackupSource {
     ///
     /// # Errors
     /// If the state is empty, or something cannot be read or written.
-    pub fn gather(&self, log: &Path) -> Result<Gathered, BackupError> {
-        let last = self.state.published().applied.last_applied.ok_or(BackupError::Empty)?;
+    pub fn gather(&self, log: &Path) -> Result<BackupContents, BackupError> {
+        let last = self.state.visible().applied.last_applied.ok_or(BackupError::Empty)?;
         let snapshot = self.state.snapshot.lock().clone();
-        let last = covered(snapshot.as_ref()).map_or(last, |covered| covered.max(last));
+        let last = last_log_id_of(snapshot.as_ref()).map_or(last, |covered| covered.max(last));
         match self.write_entries(log, snapshot.as_ref(), last) {
-            Ok(()) => return Ok(Gathered { snapshot, last }),
+            Ok(()) => return Ok(BackupContents { snapshot, last }),
             // A newer snapshot was made meanwhile, and what lies before it was purged.
             Err(BackupError::Log(_)) => {}
             Err(error) => return Err(error),
         }
         let snapshot = build(&self.state)?;
-        let last = covered(Some(&snapshot)).map_or(last, |covered| covered.max(last));
+        let last = last_log_id_of(Some(&snapshot)).map_or(last, |covered| covered.max(last));
         self.write_entries(log, Some(&snapshot), last)?;
-        Ok(Gathered {
+        Ok(BackupContents {
             snapshot: Some(snapshot),
             last,
         })
@@ -88,9 +89,9 @@ impl BackupSource {
     /// Writes the entries after `snapshot` up to `last` to a new file: a length (u32, little-endian) before each record.
     fn write_entries(&self, path: &Path, snapshot: Option<&SnapshotDir>, last: LogId) -> Result<(), BackupError> {
         let mut file = BufWriter::new(File::create(path).map_err(BackupError::File)?);
-        let mut next = covered(snapshot).map_or(0, |covered| covered.index + 1);
+        let mut next = last_log_id_of(snapshot).map_or(0, |covered| covered.index + 1);
         while next <= last.index {
-            for entry in self.log.next_entries(next, last.index + 1).map_err(BackupError::Log)? {
+            for entry in self.log.read_batch(next, last.index + 1).map_err(BackupError::Log)? {
                 write_entry(&mut file, &entry).map_err(BackupError::File)?;
                 next += 1;
             }
@@ -103,7 +104,7 @@ impl BackupSource {
 }
 
 /// The last entry in `snapshot`.
-fn covered(snapshot: Option<&SnapshotDir>) -> Option<LogId> {
+fn last_log_id_of(snapshot: Option<&SnapshotDir>) -> Option<LogId> {
     snapshot.and_then(|snapshot| snapshot.manifest().meta.last_log_id)
 }
 
@@ -119,20 +120,20 @@ fn write_entry(file: &mut impl io::Write, entry: &Entry) -> io::Result<()> {
 /// # Errors
 /// Each item says what is wrong with the file; the first error is the last item.
 pub fn read_entries(path: &Path) -> Result<impl Iterator<Item = Result<Entry, BackupError>> + use<>, BackupError> {
-    let mut left = fs::metadata(path).map_err(BackupError::File)?.len();
+    let mut remaining = fs::metadata(path).map_err(BackupError::File)?.len();
     let mut file = BufReader::new(File::open(path).map_err(BackupError::File)?);
     let mut after = 0;
     Ok(std::iter::from_fn(move || {
-        if left == 0 {
+        if remaining == 0 {
             return None;
         }
         let entry = read_entry(&mut file, after);
         match &entry {
             Ok((entry, bytes)) => {
                 after = entry.log_id.index;
-                left = left.saturating_sub(*bytes);
+                remaining = remaining.saturating_sub(*bytes);
             }
-            Err(_) => left = 0,
+            Err(_) => remaining = 0,
         }
         Some(entry.map(|(entry, _)| entry))
     }))

@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn every_flipped_bit_is_noticed() {
+    fn any_flipped_bit_fails_decoding() {
         let good = vote();
         for position in 0..good.len() * 8 {
             let mut bad = good.clone();
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn every_cut_is_noticed() {
+    fn any_truncation_fails_decoding() {
         let good = vote();
         for length in 0..good.len() {
             assert!(decode_slice::<Vote>(&good[..length]).is_err(), "{length} bytes");
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn newer_cluster_version_is_an_error_of_its_own() {
+    fn newer_cluster_version_has_distinct_error() {
         let mut bytes = vote();
         bytes[3..5].copy_from_slice(&(SUPPORTED_CLUSTER_VERSION + 1).to_le_bytes());
         let crc = checksum(&bytes).to_le_bytes();
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_kind_is_an_error_of_its_own() {
+    fn unknown_kind_has_distinct_error() {
         let mut bytes = vote();
         bytes[1..3].copy_from_slice(&999_u16.to_le_bytes());
         let crc = checksum(&bytes).to_le_bytes();

@@ -20,7 +20,7 @@ pub(crate) struct Counters {
     /// Index up to which the log is on the disk.
     pub(crate) durable_index: AtomicU64,
     /// When the disk was given what it writes for the log now; none if that is nothing.
-    pub(crate) writing_since: Mutex<Option<Instant>>,
+    pub(crate) write_started_at: Mutex<Option<Instant>>,
 }
 
 impl Counters {
@@ -33,19 +33,19 @@ impl Counters {
     }
 
     /// Does `write`, which writes for the log, and notes how long it takes.
-    pub(crate) fn writing<T>(&self, write: impl FnOnce() -> T) -> T {
-        *self.writing_since.lock() = Some(Instant::now());
+    pub(crate) fn track_write<T>(&self, write: impl FnOnce() -> T) -> T {
+        *self.write_started_at.lock() = Some(Instant::now());
         let written = write();
-        *self.writing_since.lock() = None;
+        *self.write_started_at.lock() = None;
         written
     }
 
-    pub(crate) fn log_bytes_now(&self) -> u64 {
+    pub(crate) fn total_log_bytes(&self) -> u64 {
         self.log_bytes.load(Ordering::Relaxed)
     }
 
     /// A snapshot was made or installed: the log from here on is what the next one will save.
-    pub(crate) fn snapshot_made(&self, log_bytes: u64) {
+    pub(crate) fn record_snapshot(&self, log_bytes: u64) {
         self.log_bytes_at_snapshot.store(log_bytes, Ordering::Relaxed);
     }
 }

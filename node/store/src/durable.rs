@@ -27,18 +27,18 @@ pub(crate) fn create_dir(dir: &Path) -> io::Result<()> {
 
 /// Replaces `dir/name` by `bytes`: afterwards, and after a crash at any step, it is the old or the new content.
 pub(crate) fn replace_file(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
-    let aside = dir.join(format!("{name}.tmp"));
-    let mut file = File::create(&aside)?;
+    let temp_path = dir.join(format!("{name}.tmp"));
+    let mut file = File::create(&temp_path)?;
     file.write_all(bytes)?;
     file.sync_all()?;
     drop(file);
     crash_point::reach("file-before-rename");
-    fs::rename(&aside, dir.join(name))?;
+    fs::rename(&temp_path, dir.join(name))?;
     sync_dir(dir)
 }
 
 /// Renames a finished folder into place durably.
-pub(crate) fn publish_dir(from: &Path, to: &Path) -> io::Result<()> {
+pub(crate) fn rename_and_sync(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
     match to.parent() {
         Some(parent) => sync_dir(parent),
@@ -47,7 +47,7 @@ pub(crate) fn publish_dir(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// Content of the file at `path`; none if there is no such file.
-pub(crate) fn read_if_there(path: &Path) -> io::Result<Option<Vec<u8>>> {
+pub(crate) fn read_if_exists(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),

@@ -58,12 +58,12 @@ impl FaultHandle {
             detail: detail.to_string().into(),
         };
         tracing::error!(step, detail = &*fault.detail, "storage fault; the process must exit");
-        let mut standing = fault.clone();
+        let mut first = fault.clone();
         self.sender.send_if_modified(|current| {
-            standing = current.get_or_insert(fault).clone();
+            first = current.get_or_insert(fault).clone();
             true
         });
-        standing
+        first
     }
 
     /// Nothing more is accepted after a fault.

@@ -3,7 +3,7 @@
 mod database;
 mod live_values;
 mod queue;
-mod recent;
+mod row_cache;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,9 +13,9 @@ use parking_lot::Mutex;
 use rocksdb::{Cache, ColumnFamily, DB, ReadOptions, WriteBatch, WriteOptions};
 
 use self::database::{families, options};
-use self::live_values::LiveValues;
-use self::queue::Queue;
-use self::recent::RecentRows;
+use self::live_values::LiveValueCache;
+use self::queue::QueueHead;
+use self::row_cache::RowCache;
 use crate::codec::{self, AppliedRow, CodecError, Record};
 use crate::keys::{self, Family};
 use crate::options::Options;
@@ -110,12 +110,12 @@ pub enum GenerationError {
 
 /// Removes the folder of a generation after its database is closed, if it was replaced.
 #[derive(Debug)]
-struct Folder {
+struct GenerationDir {
     path: PathBuf,
     replaced: AtomicBool,
 }
 
-impl Drop for Folder {
+impl Drop for GenerationDir {
     fn drop(&mut self) {
         if self.replaced.load(Ordering::Relaxed)
             && let Err(error) = std::fs::remove_dir_all(&self.path)
@@ -126,39 +126,39 @@ impl Drop for Folder {
 }
 
 /// Rows that are about to be written, by key; none is a deleted one.
-pub(crate) type Changed = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
+pub(crate) type RowChanges = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
 /// An open state.
 pub(crate) struct Generation {
     // Fields are dropped in this order: the database closes before its folder goes.
     database: DB,
-    folder: Folder,
+    dir: GenerationDir,
     /// For apply, which alone writes here.
-    recent: Mutex<RecentRows>,
+    row_cache: Mutex<RowCache>,
     /// For apply, too.
-    idempotency_by_end: Mutex<Queue>,
+    idempotency_by_end: Mutex<QueueHead>,
     /// For readers.
-    live_values: LiveValues,
+    live_values: LiveValueCache,
 }
 
 /// What a row takes in a batch at most, beside key and value.
-const BATCH_ROW_BYTES: usize = 16;
+const BATCH_ROW_OVERHEAD_BYTES: usize = 16;
 
 /// Values from this size on are kept once, in blob files of the history; smaller ones also beside the live key.
 pub(crate) const LARGE_VALUE_BYTES: usize = 4 << 10;
 
 impl Generation {
     /// Opens the state in `folder`, or makes an empty one.
-    pub(crate) fn open(folder: &Path, settings: &Options, cache: &Cache) -> Result<Self, GenerationError> {
-        record_headers::check(folder)?;
+    pub(crate) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<Self, GenerationError> {
+        record_headers::check(dir)?;
         let database =
-            DB::open_cf_descriptors(&options(settings), folder, families(settings, cache)).map_err(|source| {
+            DB::open_cf_descriptors(&options(settings), dir, families(settings, cache)).map_err(|source| {
                 GenerationError::Open {
-                    folder: folder.to_owned(),
+                    folder: dir.to_owned(),
                     source,
                 }
             })?;
-        let opened = Self::of(database, folder);
+        let opened = Self::new(database, dir);
         if let Some(bytes) = opened.row(Family::State, keys::STATE_FORMAT)? {
             check_format(&bytes)?;
         } else {
@@ -171,38 +171,38 @@ impl Generation {
     }
 
     /// Reads how far the state in `folder` is, without changing it.
-    pub(crate) fn peek(folder: &Path) -> Result<AppliedRow, GenerationError> {
-        record_headers::check(folder)?;
+    pub(crate) fn peek_applied(dir: &Path) -> Result<AppliedRow, GenerationError> {
+        record_headers::check(dir)?;
         let names = Family::ALL.map(Family::name);
         let options = rocksdb::Options::default();
         let database =
-            DB::open_cf_for_read_only(&options, folder, names, false).map_err(|source| GenerationError::Open {
-                folder: folder.to_owned(),
+            DB::open_cf_for_read_only(&options, dir, names, false).map_err(|source| GenerationError::Open {
+                folder: dir.to_owned(),
                 source,
             })?;
-        let opened = Self::of(database, folder);
+        let opened = Self::new(database, dir);
         if let Some(bytes) = opened.row(Family::State, keys::STATE_FORMAT)? {
             check_format(&bytes)?;
         }
         Ok(opened.applied()?)
     }
 
-    fn of(database: DB, folder: &Path) -> Self {
+    fn new(database: DB, dir: &Path) -> Self {
         Self {
             database,
-            folder: Folder {
-                path: folder.to_owned(),
+            dir: GenerationDir {
+                path: dir.to_owned(),
                 replaced: AtomicBool::new(false),
             },
-            recent: Mutex::default(),
-            idempotency_by_end: Mutex::new(Queue::new(keys::IDEMPOTENCY_BY_END)),
-            live_values: LiveValues::default(),
+            row_cache: Mutex::default(),
+            idempotency_by_end: Mutex::new(QueueHead::new(keys::IDEMPOTENCY_BY_END)),
+            live_values: LiveValueCache::default(),
         }
     }
 
     /// The folder is removed as soon as nobody reads this generation any more.
-    pub(crate) fn replaced(&self) {
-        self.folder.replaced.store(true, Ordering::Relaxed);
+    pub(crate) fn mark_replaced(&self) {
+        self.dir.replaced.store(true, Ordering::Relaxed);
     }
 
     pub(crate) fn database(&self) -> &DB {
@@ -214,7 +214,7 @@ impl Generation {
     }
 
     /// What readers have asked for lately.
-    pub(crate) fn live_values(&self) -> &LiveValues {
+    pub(crate) fn live_values(&self) -> &LiveValueCache {
         &self.live_values
     }
 
@@ -233,38 +233,44 @@ impl Generation {
     }
 
     /// The same for apply, which asks for few rows again and again.
-    pub(crate) fn recent_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
-        if !is_read_again(family) {
+    pub(crate) fn cached_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+        if !is_cached_family(family) {
             return self.record(family, key);
         }
-        let mut recent = self.recent.lock();
-        if let Some(known) = recent.get(key) {
-            return known.map(|bytes| decode_row(key, bytes)).transpose();
+        let mut cache = self.row_cache.lock();
+        if let Some(cached) = cache.get(key) {
+            return cached.map(|bytes| decode_row(key, bytes)).transpose();
         }
         let bytes = self.row(family, key)?;
         let record = bytes.as_deref().map(|bytes| decode_row(key, bytes)).transpose();
-        recent.set(key.to_vec(), bytes);
+        cache.set(key.to_vec(), bytes);
         record
     }
 
     /// Writes `rows` in one batch, without a WAL: the Raft log has every change already.
-    pub(crate) fn write_rows(&self, rows: Changed) -> Result<(), rocksdb::Error> {
-        let row_bytes =
-            |(key, row): (&Vec<u8>, &Option<Vec<u8>>)| BATCH_ROW_BYTES + key.len() + row.as_ref().map_or(0, Vec::len);
-        let mut batch = WriteBatch::with_capacity_bytes(BATCH_ROW_BYTES + rows.iter().map(row_bytes).sum::<usize>());
+    pub(crate) fn write_rows(&self, rows: RowChanges) -> Result<(), rocksdb::Error> {
+        let row_bytes = |(key, row): (&Vec<u8>, &Option<Vec<u8>>)| {
+            BATCH_ROW_OVERHEAD_BYTES + key.len() + row.as_ref().map_or(0, Vec::len)
+        };
+        let mut batch =
+            WriteBatch::with_capacity_bytes(BATCH_ROW_OVERHEAD_BYTES + rows.iter().map(row_bytes).sum::<usize>());
         for (key, row) in &rows {
-            let family = self.family(Family::of(key));
+            let family = self.family(Family::for_key(key));
             match row {
                 Some(bytes) => batch.put_cf(family, key, bytes),
                 None => batch.delete_cf(family, key),
             }
         }
-        self.idempotency_by_end.lock().note(&rows);
+        self.idempotency_by_end.lock().record_writes(&rows);
         let live = rows.keys().filter(|key| key.first() == Some(&keys::LIVE));
-        self.live_values.change(live.map(Vec::as_slice), || self.write(batch))?;
-        let mut recent = self.recent.lock();
-        for (key, row) in rows.into_iter().filter(|(key, _)| is_read_again(Family::of(key))) {
-            recent.set(key, row);
+        self.live_values
+            .invalidate_during(live.map(Vec::as_slice), || self.write(batch))?;
+        let mut cache = self.row_cache.lock();
+        for (key, row) in rows
+            .into_iter()
+            .filter(|(key, _)| is_cached_family(Family::for_key(key)))
+        {
+            cache.set(key, row);
         }
         Ok(())
     }
@@ -294,9 +300,14 @@ impl Generation {
     }
 
     /// The same for apply.
-    pub(crate) fn recent_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+    pub(crate) fn keys_for_apply(
+        &self,
+        family: Family,
+        prefix: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Vec<u8>>, ReadError> {
         if prefix == [keys::IDEMPOTENCY_BY_END] {
-            return self.idempotency_by_end.lock().first(self, limit);
+            return self.idempotency_by_end.lock().first_keys(self, limit);
         }
         self.keys(family, prefix, limit, ReadOptions::default())
     }
@@ -309,7 +320,7 @@ impl Generation {
 }
 
 /// Every write adds a version, and apply hardly ever looks at one again: they would only push out the others.
-fn is_read_again(family: Family) -> bool {
+fn is_cached_family(family: Family) -> bool {
     match family {
         Family::State => true,
         Family::History | Family::Audit => false,
@@ -340,20 +351,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_may_not_open_more_files_is_told_so_and_not_to_empty_anything() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let refused = |name| {
+    fn open_file_limit_is_not_reported_as_damage() {
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let open_error = |name| {
             // RocksDB's errors cannot be made by hand; this one names the folder.
-            let opened = DB::open(&rocksdb::Options::default(), folder.path().join(name));
+            let opened = DB::open(&rocksdb::Options::default(), dir.path().join(name));
             ReadError::from(opened.expect_err("there is no database"))
         };
-        let error = refused("Too many open files");
+        let error = open_error("Too many open files");
         assert!(!error.is_damage());
-        let told = with_causes(&error);
+        let message = with_causes(&error);
         assert!(
-            told.contains("Too many open files") && !told.contains("empty"),
-            "{told}"
+            message.contains("Too many open files") && !message.contains("empty"),
+            "{message}"
         );
-        assert!(refused("Corruption").is_damage());
+        assert!(open_error("Corruption").is_damage());
     }
 }

@@ -71,13 +71,13 @@ pub enum IdentityError {
 
 /// Keeps every other process out of the data folder while it lives.
 #[derive(Debug)]
-pub(crate) struct FolderLock {
+pub(crate) struct DataDirLock {
     file: File,
 }
 
 /// Frees the lock at once. Closing the file is not enough while another process is being started: until it runs its own
 /// program it has a copy of every open file, and the lock lives as long as the last copy.
-impl Drop for FolderLock {
+impl Drop for DataDirLock {
     fn drop(&mut self) {
         if let Err(error) = self.file.unlock() {
             tracing::warn!(%error, "the data directory stays locked until its lock file is closed");
@@ -85,10 +85,10 @@ impl Drop for FolderLock {
     }
 }
 
-impl FolderLock {
+impl DataDirLock {
     /// Takes the lock; the kernel frees it when the process ends, however it ends.
-    pub(crate) fn take(folder: &Path) -> Result<Self, IdentityError> {
-        let path = folder.join(LOCK);
+    pub(crate) fn acquire(dir: &Path) -> Result<Self, IdentityError> {
+        let path = dir.join(LOCK);
         let access = |source| IdentityError::Access {
             path: path.clone(),
             source,
@@ -101,9 +101,7 @@ impl FolderLock {
             .map_err(access)?;
         match file.try_lock() {
             Ok(()) => Ok(Self { file }),
-            Err(TryLockError::WouldBlock) => Err(IdentityError::Locked {
-                folder: folder.to_owned(),
-            }),
+            Err(TryLockError::WouldBlock) => Err(IdentityError::Locked { folder: dir.to_owned() }),
             Err(TryLockError::Error(source)) => Err(access(source)),
         }
     }
@@ -112,35 +110,33 @@ impl FolderLock {
 /// The identity and its file. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct IdentityFile {
-    folder: Arc<Path>,
+    dir: Arc<Path>,
     current: Arc<Mutex<Identity>>,
 }
 
 impl IdentityFile {
     /// True if the folder has an identity.
-    pub(crate) fn exists(folder: &Path) -> bool {
-        folder.join(FILE).exists()
+    pub(crate) fn exists(dir: &Path) -> bool {
+        dir.join(FILE).exists()
     }
 
     /// Refuses a folder that has been used, so not `is_new`, and has lost its identity.
-    pub(crate) fn check_not_lost(folder: &Path, is_new: bool) -> Result<(), IdentityError> {
-        if is_new || Self::exists(folder) {
+    pub(crate) fn check_not_lost(dir: &Path, is_new: bool) -> Result<(), IdentityError> {
+        if is_new || Self::exists(dir) {
             return Ok(());
         }
-        Err(IdentityError::Missing {
-            path: folder.join(FILE),
-        })
+        Err(IdentityError::Missing { path: dir.join(FILE) })
     }
 
     /// The node's identity for this run: a new one where there is none, else the old one with the next incarnation.
     /// Durable before it returns.
-    pub(crate) fn open(folder: &Path) -> Result<Self, IdentityError> {
-        let path = folder.join(FILE);
+    pub(crate) fn open(dir: &Path) -> Result<Self, IdentityError> {
+        let path = dir.join(FILE);
         let access = |source| IdentityError::Access {
             path: path.clone(),
             source,
         };
-        let identity = match durable::read_if_there(&path).map_err(access)? {
+        let identity = match durable::read_if_exists(&path).map_err(access)? {
             Some(bytes) => {
                 let stored: Identity = codec::decode_slice(&bytes).map_err(|source| IdentityError::Unreadable {
                     path: path.clone(),
@@ -157,9 +153,9 @@ impl IdentityFile {
                 cluster_id: None,
             },
         };
-        durable::replace_file(folder, FILE, &codec::encode(&identity)).map_err(access)?;
+        durable::replace_file(dir, FILE, &codec::encode(&identity)).map_err(access)?;
         Ok(Self {
-            folder: folder.into(),
+            dir: dir.into(),
             current: Arc::new(Mutex::new(identity)),
         })
     }
@@ -186,9 +182,9 @@ impl IdentityFile {
                     cluster_id: Some(id.clone()),
                     ..current.clone()
                 };
-                durable::replace_file(&self.folder, FILE, &codec::encode(&bound)).map_err(|source| {
+                durable::replace_file(&self.dir, FILE, &codec::encode(&bound)).map_err(|source| {
                     IdentityError::Access {
-                        path: self.folder.join(FILE),
+                        path: self.dir.join(FILE),
                         source,
                     }
                 })?;

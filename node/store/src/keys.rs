@@ -61,6 +61,7 @@
 //!
 //! 00 cannot occur in a path, a key, a request id or a Kubernetes name.
 
+pub use crate::compat::keys::*;
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::SchemaReference;
@@ -157,7 +158,7 @@ impl Family {
     pub const ALL: [Self; 3] = [Self::State, Self::History, Self::Audit];
 
     /// Where the row of `key` is: no two families have a prefix in common.
-    pub fn of(key: &[u8]) -> Self {
+    pub fn for_key(key: &[u8]) -> Self {
         match key.first() {
             Some(&VERSIONS) => Self::History,
             Some(&(AUDIT_EVENTS | AUDIT_OF_SUBTREE)) => Self::Audit,
@@ -187,38 +188,40 @@ pub fn log_index(key: &[u8]) -> Option<u64> {
 
 /// Key of a stamp key.
 pub fn stamp_key(key_id: &str) -> Vec<u8> {
-    KeyWriter::new(STAMP_KEYS).text(key_id).done()
+    KeyBuilder::new(STAMP_KEYS).text(key_id).build()
 }
 
 /// Key of a used nonce.
 pub fn nonce(nonce: &str) -> Vec<u8> {
-    KeyWriter::new(NONCES).text(nonce).done()
+    KeyBuilder::new(NONCES).text(nonce).build()
 }
 
 /// Key of an applied spec.
 pub fn applied_spec(kubernetes_namespace: &str, name: &str, spec_digest: Digest) -> Vec<u8> {
-    let object = KeyWriter::new(APPLIED_SPECS).part(kubernetes_namespace).part(name);
-    object.digest(spec_digest).done()
+    let object = KeyBuilder::new(APPLIED_SPECS)
+        .segment(kubernetes_namespace)
+        .segment(name);
+    object.digest(spec_digest).build()
 }
 
 /// Key of a config namespace.
 pub fn namespace(path: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(NAMESPACES).text(path.as_str()).done()
+    KeyBuilder::new(NAMESPACES).text(path.as_str()).build()
 }
 
 /// Key of a claim.
 pub fn claim(kubernetes_namespace: &str, name: &str) -> Vec<u8> {
-    KeyWriter::new(CLAIMS).part(kubernetes_namespace).text(name).done()
+    KeyBuilder::new(CLAIMS).segment(kubernetes_namespace).text(name).build()
 }
 
 /// What the keys of the entries of `namespace` begin with.
 pub fn entries(namespace: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(ENTRIES).part(namespace.as_str()).done()
+    KeyBuilder::new(ENTRIES).segment(namespace.as_str()).build()
 }
 
 /// Key of an entry.
 pub fn entry(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    KeyWriter(entries(namespace)).text(key.as_str()).done()
+    KeyBuilder(entries(namespace)).text(key.as_str()).build()
 }
 
 /// Key of a live value.
@@ -228,81 +231,86 @@ pub fn live(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
 
 /// What the keys of the live values of `namespace` that begin with `prefix` begin with.
 pub fn live_prefix(namespace: &NamespacePath, prefix: &str) -> Vec<u8> {
-    KeyWriter::new(LIVE).part(namespace.as_str()).text(prefix).done()
+    KeyBuilder::new(LIVE).segment(namespace.as_str()).text(prefix).build()
 }
 
 /// Key of the content revision of a namespace.
 pub fn content_revision(path: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(CONTENT_REVISIONS).text(path.as_str()).done()
+    KeyBuilder::new(CONTENT_REVISIONS).text(path.as_str()).build()
 }
 
 /// What the keys of the drafts of `namespace` begin with.
 pub fn drafts(namespace: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(DRAFTS).part(namespace.as_str()).done()
+    KeyBuilder::new(DRAFTS).segment(namespace.as_str()).build()
 }
 
 /// Key of a draft.
 pub fn draft(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    KeyWriter(drafts(namespace)).text(key.as_str()).done()
+    KeyBuilder(drafts(namespace)).text(key.as_str()).build()
 }
 
 /// What the keys of the revisions of a schema begin with.
 pub fn schemas(path: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(SCHEMAS).part(path.as_str()).done()
+    KeyBuilder::new(SCHEMAS).segment(path.as_str()).build()
 }
 
 /// Key of a revision of a schema.
 pub fn schema(reference: &SchemaReference) -> Vec<u8> {
-    KeyWriter(schemas(&reference.path)).number(reference.revision).done()
+    KeyBuilder(schemas(&reference.path))
+        .number_u64(reference.revision)
+        .build()
 }
 
 /// Key of the last revision of a schema.
 pub fn last_schema(path: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(LAST_SCHEMAS).text(path.as_str()).done()
+    KeyBuilder::new(LAST_SCHEMAS).text(path.as_str()).build()
 }
 
 /// Key of an API key.
 pub fn api_key(name: &str) -> Vec<u8> {
-    KeyWriter::new(API_KEYS).text(name).done()
+    KeyBuilder::new(API_KEYS).text(name).build()
 }
 
 /// What the keys of the rows begin with that name the API keys whose text has this digest.
 pub fn api_keys_by_hash(hash: Digest) -> Vec<u8> {
-    KeyWriter::new(API_KEYS_BY_HASH).digest(hash).done()
+    KeyBuilder::new(API_KEYS_BY_HASH).digest(hash).build()
 }
 
 /// Key of the row that lists the API key `name` under the digest of its text.
 pub fn api_key_by_hash(hash: Digest, name: &str) -> Vec<u8> {
-    KeyWriter(api_keys_by_hash(hash)).text(name).done()
+    KeyBuilder(api_keys_by_hash(hash)).text(name).build()
 }
 
 /// Key of a delivery.
 pub fn delivery(id: &str) -> Vec<u8> {
-    KeyWriter::new(DELIVERIES).text(id).done()
+    KeyBuilder::new(DELIVERIES).text(id).build()
 }
 
 /// Key of the record of a webhook target.
 pub fn target_health(namespace: &NamespacePath, target: &str) -> Vec<u8> {
-    KeyWriter::new(TARGET_HEALTH)
-        .part(namespace.as_str())
+    KeyBuilder::new(TARGET_HEALTH)
+        .segment(namespace.as_str())
         .text(target)
-        .done()
+        .build()
 }
 
 /// Key of an idempotency record.
 pub fn idempotency(key: Digest) -> Vec<u8> {
-    KeyWriter::new(IDEMPOTENCY).digest(key).done()
+    KeyBuilder::new(IDEMPOTENCY).digest(key).build()
 }
 
 /// Key of the row that lists an idempotency key by its end.
 pub fn idempotency_by_end(ends_at: Timestamp, key: Digest) -> Vec<u8> {
     // Times are never negative, so they sort as they are.
     let millis = u64::try_from(ends_at.as_millis()).unwrap_or(0);
-    KeyWriter::new(IDEMPOTENCY_BY_END).number(millis).digest(key).done()
+    KeyBuilder::new(IDEMPOTENCY_BY_END)
+        .number_u64(millis)
+        .digest(key)
+        .build()
 }
 
 /// End and idempotency key of such a row.
-pub fn ended_idempotency(row: &[u8]) -> Option<(Timestamp, Digest)> {
+pub fn parse_idempotency_by_end(row: &[u8]) -> Option<(Timestamp, Digest)> {
     let (rest, digest) = row.split_last_chunk::<32>()?;
     let (_, millis) = rest.split_last_chunk::<8>()?;
     let millis = i64::try_from(u64::from_be_bytes(*millis)).ok()?;
@@ -311,20 +319,20 @@ pub fn ended_idempotency(row: &[u8]) -> Option<(Timestamp, Digest)> {
 
 /// What the keys of the versions of a key begin with.
 pub fn versions(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    KeyWriter::new(VERSIONS)
-        .part(namespace.as_str())
-        .part(key.as_str())
-        .done()
+    KeyBuilder::new(VERSIONS)
+        .segment(namespace.as_str())
+        .segment(key.as_str())
+        .build()
 }
 
 /// Key of a version.
 pub fn version(namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Vec<u8> {
-    KeyWriter(versions(namespace, key)).number(number).done()
+    KeyBuilder(versions(namespace, key)).number_u64(number).build()
 }
 
 /// Key of a publish request.
 pub fn request(id: &RequestId) -> Vec<u8> {
-    KeyWriter::new(REQUESTS).text(id.as_str()).done()
+    KeyBuilder::new(REQUESTS).text(id.as_str()).build()
 }
 
 /// What the keys of the requests in `state` begin with.
@@ -337,12 +345,12 @@ pub fn requests_by_state(state: RequestState) -> Vec<u8> {
         RequestState::Withdrawn => 5,
         RequestState::Superseded => 6,
     };
-    KeyWriter::new(REQUESTS_BY_STATE).byte(state).done()
+    KeyBuilder::new(REQUESTS_BY_STATE).byte(state).build()
 }
 
 /// Key of the row that lists request `id` under `state`.
 pub fn request_by_state(state: RequestState, id: &RequestId) -> Vec<u8> {
-    KeyWriter(requests_by_state(state)).text(id.as_str()).done()
+    KeyBuilder(requests_by_state(state)).text(id.as_str()).build()
 }
 
 /// What the keys of the requests of the subtree under `path` begin with; of the open ones only, if so asked.
@@ -352,20 +360,20 @@ pub fn requests_of_subtree(path: &NamespacePath, only_open: bool) -> Vec<u8> {
     } else {
         REQUESTS_OF_SUBTREE
     };
-    KeyWriter::new(prefix).part(path.as_str()).done()
+    KeyBuilder::new(prefix).segment(path.as_str()).build()
 }
 
 /// Key of the row that lists request `id`, submitted at log index `submitted`, under `path`.
 pub fn request_of_subtree(path: &NamespacePath, only_open: bool, (submitted, id): (u64, &RequestId)) -> Vec<u8> {
-    KeyWriter(requests_of_subtree(path, only_open))
-        .number(submitted)
+    KeyBuilder(requests_of_subtree(path, only_open))
+        .number_u64(submitted)
         .text(id.as_str())
-        .done()
+        .build()
 }
 
 /// What the keys of the open requests of `namespace` begin with.
 pub fn open_requests(namespace: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(OPEN_REQUESTS).part(namespace.as_str()).done()
+    KeyBuilder::new(OPEN_REQUESTS).segment(namespace.as_str()).build()
 }
 
 /// Id in a key of [`OPEN_REQUESTS`].
@@ -376,22 +384,25 @@ pub fn id_of_open_request(key: &[u8]) -> Option<RequestId> {
 
 /// Key of the row that lists request `id` as open.
 pub fn open_request(namespace: &NamespacePath, id: &RequestId) -> Vec<u8> {
-    KeyWriter(open_requests(namespace)).text(id.as_str()).done()
+    KeyBuilder(open_requests(namespace)).text(id.as_str()).build()
 }
 
 /// Key of an audit event.
 pub fn audit_event(index: u64, seq: u32) -> Vec<u8> {
-    KeyWriter::new(AUDIT_EVENTS).number(index).short_number(seq).done()
+    KeyBuilder::new(AUDIT_EVENTS).number_u64(index).number_u32(seq).build()
 }
 
 /// What the keys of the audit events of the subtree under `path` begin with.
 pub fn audit_of_subtree(path: &NamespacePath) -> Vec<u8> {
-    KeyWriter::new(AUDIT_OF_SUBTREE).part(path.as_str()).done()
+    KeyBuilder::new(AUDIT_OF_SUBTREE).segment(path.as_str()).build()
 }
 
 /// Key of the row that lists an audit event under `path`.
 pub fn audit_in_subtree(path: &NamespacePath, index: u64, seq: u32) -> Vec<u8> {
-    KeyWriter(audit_of_subtree(path)).number(index).short_number(seq).done()
+    KeyBuilder(audit_of_subtree(path))
+        .number_u64(index)
+        .number_u32(seq)
+        .build()
 }
 
 /// Index and seq at the end of an audit key.
@@ -414,9 +425,9 @@ pub fn end_of_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Puts a key together: a prefix, then texts, separators and numbers in the order of the table.
-struct KeyWriter(Vec<u8>);
+struct KeyBuilder(Vec<u8>);
 
-impl KeyWriter {
+impl KeyBuilder {
     fn new(prefix: u8) -> Self {
         let mut bytes = Vec::with_capacity(96);
         bytes.push(prefix);
@@ -429,7 +440,7 @@ impl KeyWriter {
     }
 
     /// A text, and the separator after it.
-    fn part(self, text: &str) -> Self {
+    fn segment(self, text: &str) -> Self {
         self.text(text).byte(0)
     }
 
@@ -443,17 +454,17 @@ impl KeyWriter {
         self
     }
 
-    fn number(mut self, number: u64) -> Self {
+    fn number_u64(mut self, number: u64) -> Self {
         self.0.extend_from_slice(&number.to_be_bytes());
         self
     }
 
-    fn short_number(mut self, number: u32) -> Self {
+    fn number_u32(mut self, number: u32) -> Self {
         self.0.extend_from_slice(&number.to_be_bytes());
         self
     }
 
-    fn done(self) -> Vec<u8> {
+    fn build(self) -> Vec<u8> {
         self.0
     }
 }
@@ -465,7 +476,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_of_a_namespace_do_not_mix_with_those_of_its_neighbours() {
+    fn namespace_prefix_excludes_children_and_siblings() {
         let prefix = live_prefix(&path("/a"), "");
         let key = ConfigKey::parse("k").expect("a key");
         assert!(live(&path("/a"), &key).starts_with(&prefix));
@@ -475,14 +486,14 @@ mod tests {
     }
 
     #[test]
-    fn audit_position_is_read_back() {
+    fn audit_position_round_trips() {
         let path = path("/a");
         assert_eq!(audit_position(&audit_event(7, 3)), Some((7, 3)));
         assert_eq!(audit_position(&audit_in_subtree(&path, 9, 1)), Some((9, 1)));
     }
 
     #[test]
-    fn end_of_prefix_is_after_every_key_with_it() {
+    fn end_of_prefix_is_exclusive_upper_bound() {
         assert_eq!(end_of_prefix(&[1, 2]), Some(vec![1, 3]));
         assert_eq!(end_of_prefix(&[1, 0xff]), Some(vec![2]));
         assert_eq!(end_of_prefix(&[0xff]), None);

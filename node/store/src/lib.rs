@@ -7,6 +7,9 @@
 //! Imports point down: `open`, `state_machine`, then `snapshot` and `view`, `state`, `snapshot_dir`, `generation`, `codec`,
 //! `model`.
 
+#[doc(hidden)]
+#[rustfmt::skip]
+mod compat;
 mod apply_observer;
 pub mod backup;
 pub mod codec;
@@ -36,16 +39,17 @@ mod test_store;
 pub mod types;
 mod view;
 
+pub use self::compat::root::*;
 pub use apply_observer::{ApplyObserver, ApplyStep};
 pub use codec::CodecError;
 pub use fault::{FaultHandle, StorageFault};
 pub use generation::{GenerationError, ReadError};
 pub use identity::{IdentityError, IdentityFile};
 pub use log_store::{LogError, LogStore, OpenLogError};
-pub use model::{Answer, EncodedProposal, Identity, Member, TypeConfig, Verdict};
+pub use model::{EncodedProposal, EntryResult, Identity, Member, TypeConfig, Verdict};
 pub use open::{OpenError, Store, open};
 pub use options::Options;
-pub use rebuild::{NewCluster, RebuildError, Rebuilt, rebuild};
+pub use rebuild::{NewCluster, RebuildError, RebuildSummary, rebuild};
 pub use recover::{Restore, end_of_log, recover, remove_set_aside, set_aside};
 pub use replica_hash::ReplicaHash;
 pub use snapshot::{
@@ -57,6 +61,6 @@ pub use state_machine::{ReplayError, StateMachine};
 pub use stats::StoreStats;
 pub use view::rows::View;
 pub use view::{
-    AuditPosition, AuditRange, LiveRange, Order, Page, RequestRange, Room, SnapshotRows, SnapshotView, StateReader,
-    Take,
+    AuditPosition, AuditRange, FilterAction, LiveRange, Order, Page, PageBudget, RequestRange, SnapshotRows,
+    SnapshotView, StateReader,
 };

@@ -24,41 +24,41 @@ use rocksdb::{Cache, DB};
 use tokio::sync::oneshot;
 
 pub use self::database::LogError;
-use self::floor::Floor;
+use self::floor::DurabilityFloor;
 pub(crate) use self::floor::FloorFile;
-use self::flusher::{Flusher, Write};
-use self::tail::{Lookup, Tail, entry_bytes};
+use self::flusher::{Flusher, LogWrite};
+use self::tail::{Lookup, TailCache, entry_bytes};
 use crate::counters::Counters;
 use crate::fault::FaultHandle;
-use crate::identity::FolderLock;
+use crate::identity::DataDirLock;
 use crate::model::{Entry, LogId, TypeConfig, Vote};
 use crate::options::Options;
 
 /// The log. Cheap to clone; clones are readers of the same log, only openraft's own writes.
 #[derive(Clone)]
 pub struct LogStore {
-    shared: Arc<Shared>,
+    inner: Arc<Inner>,
 }
 
-struct Shared {
+struct Inner {
     database: Arc<DB>,
-    tail: Arc<RwLock<Tail>>,
+    tail: Arc<RwLock<TailCache>>,
     vote: RwLock<Option<Vote>>,
     committed: Arc<RwLock<Option<LogId>>>,
     /// Number of the last append; held while queueing, so that the memory and the queue have one order.
-    appends: Mutex<u64>,
-    queue: Sender<Write>,
+    append_sequence: Mutex<u64>,
+    queue: Sender<LogWrite>,
     flusher: Mutex<Option<JoinHandle<()>>>,
     counters: Arc<Counters>,
     fault: FaultHandle,
     read_batch_bytes: usize,
-    _lock: Arc<FolderLock>,
+    _lock: Arc<DataDirLock>,
 }
 
-impl Drop for Shared {
+impl Drop for Inner {
     fn drop(&mut self) {
         // A thread that is gone has nothing left to write.
-        drop(self.queue.send(Write::Stop));
+        drop(self.queue.send(LogWrite::Stop));
         if let Some(flusher) = self.flusher.lock().take()
             && flusher.join().is_err()
         {
@@ -68,13 +68,13 @@ impl Drop for Shared {
 }
 
 /// What the log is opened with.
-pub(crate) struct LogParts<'a> {
-    pub(crate) folder: &'a Path,
+pub(crate) struct LogOpenArgs<'a> {
+    pub(crate) dir: &'a Path,
     pub(crate) options: &'a Options,
     pub(crate) cache: &'a Cache,
     pub(crate) counters: Arc<Counters>,
     pub(crate) fault: FaultHandle,
-    pub(crate) lock: Arc<FolderLock>,
+    pub(crate) lock: Arc<DataDirLock>,
 }
 
 /// What an opened log tells the rest of the store.
@@ -108,22 +108,25 @@ pub enum OpenLogError {
 
 impl LogStore {
     /// Opens the log, checks it against `floor`, and starts its thread.
-    pub(crate) fn open(parts: LogParts<'_>, floor: FloorFile) -> Result<OpenedLog, OpenLogError> {
-        let LogParts {
-            folder,
+    pub(crate) fn open(args: LogOpenArgs<'_>, floor: FloorFile) -> Result<OpenedLog, OpenLogError> {
+        let LogOpenArgs {
+            dir,
             options,
             cache,
             counters,
             fault,
             lock,
-        } = parts;
-        let (database, database_options) = database::open(folder, options, cache)?;
+        } = args;
+        let (database, database_options) = database::open(dir, options, cache)?;
         let database = Arc::new(database);
         let recovered = database::recover(&database)?;
-        if let Some(complaint) = floor.get().complaint(recovered.last.as_ref(), recovered.vote.as_ref()) {
+        if let Some(complaint) = floor
+            .get()
+            .describe_shortfall(recovered.last.as_ref(), recovered.vote.as_ref())
+        {
             return Err(OpenLogError::BehindFloor { complaint });
         }
-        let tail = Tail::new(&recovered, options.tail_cache_bytes, Arc::clone(&counters));
+        let tail = TailCache::new(&recovered, options.tail_cache_bytes, Arc::clone(&counters));
         let tail = Arc::new(RwLock::new(tail));
         let (queue, receiver) = crossbeam_channel::unbounded();
         let committed = Arc::new(RwLock::new(recovered.committed));
@@ -136,26 +139,26 @@ impl LogStore {
             floor,
             floor_lag: Duration::from_millis(options.floor_lag_ms),
             batch_bytes: options.flush_batch_bytes,
-            durable: Floor {
+            durable: DurabilityFloor {
                 last: recovered.last,
                 vote: recovered.vote,
             },
-            committed: recovered.committed,
-            floor_due: None,
+            saved_committed: recovered.committed,
+            floor_deadline: None,
             latest_committed: Arc::clone(&committed),
-            commit_due: None,
+            commit_deadline: None,
         };
         let thread = std::thread::Builder::new()
             .name("log-flusher".to_owned())
             .spawn(move || flusher.run())
             .map_err(OpenLogError::Thread)?;
         let store = Self {
-            shared: Arc::new(Shared {
+            inner: Arc::new(Inner {
                 database: Arc::clone(&database),
                 tail,
                 vote: RwLock::new(recovered.vote),
                 committed,
-                appends: Mutex::new(0),
+                append_sequence: Mutex::new(0),
                 queue,
                 flusher: Mutex::new(Some(thread)),
                 counters,
@@ -179,8 +182,8 @@ impl LogStore {
     /// If the storage has failed.
     pub async fn close(&self) -> io::Result<()> {
         let (done, finished) = oneshot::channel();
-        let committed = *self.shared.committed.read();
-        self.queue(Write::Settle { committed, done })?;
+        let committed = *self.inner.committed.read();
+        self.enqueue(LogWrite::Barrier { committed, done })?;
         finished.await.map_err(io::Error::other)?
     }
 
@@ -193,8 +196,8 @@ impl LogStore {
     ///
     /// # Errors
     /// If one of them is not there any more, or cannot be read.
-    pub(crate) fn next_entries(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        let entries = self.read(start, end, self.shared.read_batch_bytes)?;
+    pub(crate) fn read_batch(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
+        let entries = self.read(start, end, self.inner.read_batch_bytes)?;
         let is_next = |(index, entry): (u64, &Entry)| entry.log_id.index == index;
         if !entries.is_empty() && (start..).zip(&entries).all(is_next) {
             return Ok(entries);
@@ -204,35 +207,35 @@ impl LogStore {
     }
 
     /// Drops the entries after `last_log_id`.
-    pub(crate) fn forget_after(&self, last_log_id: Option<LogId>) -> io::Result<()> {
-        let _order = self.shared.appends.lock();
-        let mut tail = self.shared.tail.write();
+    pub(crate) fn enqueue_truncate(&self, last_log_id: Option<LogId>) -> io::Result<()> {
+        let _order = self.inner.append_sequence.lock();
+        let mut tail = self.inner.tail.write();
         let nothing_after = |last: LogId| tail.last().is_none_or(|end| end.index <= last.index);
         if last_log_id.is_some_and(nothing_after) {
             return Ok(());
         }
         tail.truncate_after(last_log_id);
         drop(tail);
-        self.queue(Write::TruncateAfter(last_log_id))
+        self.enqueue(LogWrite::TruncateAfter(last_log_id))
     }
 
     /// Drops the entries up to `upto`, which may be ahead of the end. The state has them.
-    pub(crate) fn forget_up_to(&self, upto: LogId) -> io::Result<()> {
-        let _order = self.shared.appends.lock();
-        self.shared.tail.write().purge(upto);
-        self.queue(Write::Purge(upto))
+    pub(crate) fn enqueue_purge(&self, upto: LogId) -> io::Result<()> {
+        let _order = self.inner.append_sequence.lock();
+        self.inner.tail.write().purge(upto);
+        self.enqueue(LogWrite::Purge(upto))
     }
 
-    fn queue(&self, write: Write) -> io::Result<()> {
-        self.shared.fault.check()?;
-        self.shared
+    fn enqueue(&self, write: LogWrite) -> io::Result<()> {
+        self.inner.fault.check()?;
+        self.inner
             .queue
             .send(write)
-            .map_err(|_| io::Error::other(self.shared.fault.raise("write the log", &"its thread is gone")))
+            .map_err(|_| io::Error::other(self.inner.fault.raise("write the log", &"its thread is gone")))
     }
 
-    fn check_follows(&self, entries: &[Entry]) -> io::Result<()> {
-        let mut expected = self.shared.tail.read().next_index();
+    fn check_contiguous(&self, entries: &[Entry]) -> io::Result<()> {
+        let mut expected = self.inner.tail.read().next_index();
         for entry in entries {
             let index = entry.log_id.index;
             if expected.is_some_and(|expected| expected != index) {
@@ -247,15 +250,15 @@ impl LogStore {
     /// Entries from `start` up to `end` (exclusive), at most about `limit_bytes`, at least one if there is one.
     fn read(&self, start: u64, end: u64, limit_bytes: usize) -> io::Result<Vec<Entry>> {
         let mut found: Vec<Entry> = Vec::new();
-        let mut left = limit_bytes;
+        let mut remaining_bytes = limit_bytes;
         let mut next = start;
         while next < end {
-            let lookup = self.shared.tail.read().look_up(next, end, left);
+            let lookup = self.inner.tail.read().look_up(next, end, remaining_bytes);
             let entries = match lookup {
                 Lookup::Cached(entries) => entries,
                 Lookup::OnDiskUntil(bound) => {
-                    let entries =
-                        database::read(&self.shared.database, next, bound.min(end), left).map_err(io::Error::other)?;
+                    let entries = database::read(&self.inner.database, next, bound.min(end), remaining_bytes)
+                        .map_err(io::Error::other)?;
                     if entries.is_empty() && !self.is_purged(next) {
                         return Err(io::Error::other(LogError::Hole { index: next }));
                     }
@@ -270,8 +273,8 @@ impl LogStore {
             next += entries.len() as u64;
             let bytes: usize = entries.iter().map(entry_bytes).sum();
             found.extend(entries);
-            match left.checked_sub(bytes) {
-                Some(rest) if rest > 0 => left = rest,
+            match remaining_bytes.checked_sub(bytes) {
+                Some(rest) if rest > 0 => remaining_bytes = rest,
                 Some(_) | None => break,
             }
         }
@@ -280,12 +283,12 @@ impl LogStore {
 
     /// True if `index` was purged while it was being read.
     fn is_purged(&self, index: u64) -> bool {
-        let purged = self.shared.tail.read().purged();
+        let purged = self.inner.tail.read().purged();
         purged.is_some_and(|purged| index <= purged.index)
     }
 }
 
-fn bounds(range: &impl RangeBounds<u64>) -> (u64, u64) {
+fn to_half_open(range: &impl RangeBounds<u64>) -> (u64, u64) {
     let start = match range.start_bound() {
         Bound::Included(start) => *start,
         Bound::Excluded(before) => before.saturating_add(1),
@@ -305,10 +308,10 @@ impl RaftLogReader<TypeConfig> for LogStore {
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
         // Read as it is consumed: a follower that comes back may have a million entries to apply.
-        let (start, end) = bounds(&range);
+        let (start, end) = to_half_open(&range);
         let log = self.clone();
         let chunks = stream::try_unfold(start, move |next| {
-            let chunk = log.read(next, end, log.shared.read_batch_bytes);
+            let chunk = log.read(next, end, log.inner.read_batch_bytes);
             futures::future::ready(chunk.map(|entries| {
                 let last = entries.last()?.log_id.index;
                 Some((stream::iter(entries.into_iter().map(Ok)), last + 1))
@@ -321,16 +324,16 @@ impl RaftLogReader<TypeConfig> for LogStore {
         &mut self,
         range: RB,
     ) -> io::Result<Vec<Entry>> {
-        let (start, end) = bounds(&range);
+        let (start, end) = to_half_open(&range);
         self.read(start, end, usize::MAX)
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        self.read(start, end, self.shared.read_batch_bytes)
+        self.read(start, end, self.inner.read_batch_bytes)
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
-        Ok(*self.shared.vote.read())
+        Ok(*self.inner.vote.read())
     }
 }
 
@@ -338,7 +341,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<TypeConfig>> {
-        let tail = self.shared.tail.read();
+        let tail = self.inner.tail.read();
         Ok(LogState {
             last_purged_log_id: tail.purged(),
             last_log_id: tail.last(),
@@ -351,22 +354,22 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         let (done, finished) = oneshot::channel();
-        self.queue(Write::Vote { vote: *vote, done })?;
+        self.enqueue(LogWrite::Vote { vote: *vote, done })?;
         finished.await.map_err(io::Error::other)??;
-        *self.shared.vote.write() = Some(*vote);
+        *self.inner.vote.write() = Some(*vote);
         Ok(())
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         // Goes to the disk with the next append, or when the log is idle.
         if committed.is_some() {
-            *self.shared.committed.write() = committed;
+            *self.inner.committed.write() = committed;
         }
         Ok(())
     }
 
     async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
-        Ok(*self.shared.committed.read())
+        Ok(*self.inner.committed.read())
     }
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> io::Result<()>
@@ -375,29 +378,29 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I::IntoIter: OptionalSend,
     {
         let entries: Vec<Entry> = entries.into_iter().collect();
-        self.check_follows(&entries)?;
+        self.check_contiguous(&entries)?;
         let bytes = entries.iter().map(entry_bytes).sum();
-        let counters = &self.shared.counters;
+        let counters = &self.inner.counters;
         Counters::add(&counters.appended_entries, entries.len());
         Counters::add(&counters.queued_bytes, bytes);
         Counters::add(&counters.log_bytes, bytes);
-        let mut appends = self.shared.appends.lock();
-        *appends += 1;
-        self.shared.tail.write().append(&entries, *appends);
-        self.queue(Write::Append {
+        let mut sequence = self.inner.append_sequence.lock();
+        *sequence += 1;
+        self.inner.tail.write().append(&entries, *sequence);
+        self.enqueue(LogWrite::Append {
             entries,
             bytes,
-            number: *appends,
-            committed: *self.shared.committed.read(),
+            sequence: *sequence,
+            committed: *self.inner.committed.read(),
             done: callback,
         })
     }
 
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> io::Result<()> {
-        self.forget_after(last_log_id)
+        self.enqueue_truncate(last_log_id)
     }
 
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
-        self.forget_up_to(upto)
+        self.enqueue_purge(upto)
     }
 }

@@ -11,7 +11,7 @@ openraft::declare_raft_types!(
     /// Confman's Raft: proposals in, answers out, members with an address.
     pub TypeConfig:
         D = EncodedProposal,
-        R = Answer,
+        R = EntryResult,
         NodeId = u64,
         Node = Member,
 );
@@ -106,7 +106,7 @@ pub type Verdict = Result<Outcome, Rejection>;
 
 /// What the proposer of a log entry gets back once it is applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct EntryResult {
     /// Where the entry stands in the log.
     pub position: LogPosition,
     /// The verdict; none for an entry without a proposal (blank, membership).

@@ -15,18 +15,18 @@ use crate::backup::BackupSource;
 use crate::counters::Counters;
 use crate::durable;
 use crate::fault::FaultHandle;
-use crate::identity::{FolderLock, IdentityError, IdentityFile};
-use crate::log_store::{FloorFile, LogParts, LogStore, OpenLogError, OpenedLog};
+use crate::identity::{DataDirLock, IdentityError, IdentityFile};
+use crate::log_store::{FloorFile, LogOpenArgs, LogStore, OpenLogError, OpenedLog};
 use crate::model::LogId;
 use crate::options::Options;
 use crate::snapshot::{SnapshotError, SnapshotInbox, build, install, open_state};
-use crate::state::{StateParts, StateShared};
+use crate::state::{SharedState, StateOpenArgs};
 use crate::state_machine::StateMachine;
-use crate::stats::{StoreStats, property};
+use crate::stats::{StoreStats, sum_property};
 use crate::view::StateReader;
 
 /// Folder in which a recovery makes the new data.
-pub(crate) const RECOVERED: &str = "recovered";
+pub(crate) const STAGING_DIR: &str = "recovered";
 
 /// Why a data folder was refused. Each text says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -115,67 +115,62 @@ pub struct Store {
 }
 
 /// Opens the data folder `folder`, or makes a new one. Blocking; takes as long as the log has to replay.
-pub fn open(folder: &Path, options: &Options) -> Result<Store, OpenError> {
-    make_folder(folder)?;
-    let lock = Arc::new(FolderLock::take(folder)?);
-    if folder.join(RECOVERED).exists() {
-        return Err(OpenError::Recovering {
-            folder: folder.to_owned(),
-        });
+pub fn open(dir: &Path, options: &Options) -> Result<Store, OpenError> {
+    create_dir(dir)?;
+    let lock = Arc::new(DataDirLock::acquire(dir)?);
+    if dir.join(STAGING_DIR).exists() {
+        return Err(OpenError::Recovering { folder: dir.to_owned() });
     }
-    open_locked(folder, options, lock)
+    open_locked(dir, options, lock)
 }
 
 /// The same for who holds the lock.
-pub(crate) fn open_locked(folder: &Path, options: &Options, lock: Arc<FolderLock>) -> Result<Store, OpenError> {
-    open_parts(folder, options, lock).map_err(|error| {
+pub(crate) fn open_locked(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Result<Store, OpenError> {
+    open_components(dir, options, lock).map_err(|error| {
         // RocksDB passes on what the system says as text only. The advice for damage would have a sound volume emptied.
-        let told = with_causes(&error);
-        if told.contains("No space left on device") || told.contains("quota exceeded") {
-            OpenError::Full {
-                folder: folder.to_owned(),
-            }
+        let message = with_causes(&error);
+        if message.contains("No space left on device") || message.contains("quota exceeded") {
+            OpenError::Full { folder: dir.to_owned() }
         } else {
             error
         }
     })
 }
 
-fn open_parts(folder: &Path, options: &Options, lock: Arc<FolderLock>) -> Result<Store, OpenError> {
-    let [log_folder, state_folder, snapshots_folder] = ["log", "state", "snapshots"].map(|name| folder.join(name));
-    let is_new = !log_folder.exists() && !state_folder.exists();
+fn open_components(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Result<Store, OpenError> {
+    let [log_dir, state_dir, snapshots_dir] = ["log", "state", "snapshots"].map(|name| dir.join(name));
+    let is_new = !log_dir.exists() && !state_dir.exists();
     // Before the floor: a new one would overwrite what this node has acknowledged.
-    IdentityFile::check_not_lost(folder, is_new)?;
-    let floor = open_floor(folder)?;
-    let identity = IdentityFile::open(folder)?;
-    for folder in [&log_folder, &state_folder, &snapshots_folder] {
-        make_folder(folder)?;
+    IdentityFile::check_not_lost(dir, is_new)?;
+    let floor = open_floor(dir)?;
+    let identity = IdentityFile::open(dir)?;
+    for dir in [&log_dir, &state_dir, &snapshots_dir] {
+        create_dir(dir)?;
     }
     let counters = Arc::new(Counters::default());
     let fault = FaultHandle::new();
     let cache = Cache::new_lru_cache(options.block_cache_bytes);
-    let log_parts = LogParts {
-        folder: &log_folder,
+    let log_args = LogOpenArgs {
+        dir: &log_dir,
         options,
         cache: &cache,
         counters: Arc::clone(&counters),
         fault: fault.clone(),
         lock: Arc::clone(&lock),
     };
-    let log = LogStore::open(log_parts, floor)?;
-    let (published, snapshot) =
-        open_state(&state_folder, &snapshots_folder, options, &cache).map_err(OpenError::State)?;
-    let parts = StateParts {
-        state_folder,
-        snapshots_folder,
+    let log = LogStore::open(log_args, floor)?;
+    let (visible, snapshot) = open_state(&state_dir, &snapshots_dir, options, &cache).map_err(OpenError::State)?;
+    let state_args = StateOpenArgs {
+        state_dir,
+        snapshots_dir,
         options: options.clone(),
         cache,
         counters: Arc::clone(&counters),
         fault: fault.clone(),
         lock,
     };
-    let state = StateShared::new(parts, published, snapshot);
-    match_state_and_log(&state, &log)?;
+    let state = SharedState::new(state_args, visible, snapshot);
+    align_state_and_log(&state, &log)?;
     estimate_log_bytes(&counters, &log);
     Ok(Store {
         reader: StateReader::new(Arc::clone(&state)),
@@ -194,36 +189,36 @@ fn open_parts(folder: &Path, options: &Options, lock: Arc<FolderLock>) -> Result
     })
 }
 
-fn make_folder(folder: &Path) -> Result<(), OpenError> {
-    durable::create_dir(folder).map_err(|source| OpenError::Folder {
-        folder: folder.to_owned(),
+fn create_dir(dir: &Path) -> Result<(), OpenError> {
+    durable::create_dir(dir).map_err(|source| OpenError::Folder {
+        folder: dir.to_owned(),
         source,
     })
 }
 
 /// A folder with an identity has a floor: that is written first.
-fn open_floor(folder: &Path) -> Result<FloorFile, OpenError> {
-    let floor = if IdentityFile::exists(folder) {
-        FloorFile::open(folder)
+fn open_floor(dir: &Path) -> Result<FloorFile, OpenError> {
+    let floor = if IdentityFile::exists(dir) {
+        FloorFile::open(dir)
     } else {
-        FloorFile::create(folder)
+        FloorFile::create(dir)
     };
     floor.map_err(|source| OpenError::Floor {
-        path: folder.join("floor"),
+        path: dir.join("floor"),
         source,
     })
 }
 
-fn match_state_and_log(state: &StateShared, log: &OpenedLog) -> Result<(), OpenError> {
+fn align_state_and_log(state: &SharedState, log: &OpenedLog) -> Result<(), OpenError> {
     let snapshot = state.snapshot.lock().clone();
     let in_snapshot = snapshot
         .as_ref()
         .and_then(|snapshot| snapshot.manifest().meta.last_log_id);
     // A crash broke its installation off. openraft would finish that, but only after the log has been matched with the old state.
-    if let Some(snapshot) = snapshot.filter(|_| in_snapshot > state.published().applied.last_applied) {
+    if let Some(snapshot) = snapshot.filter(|_| in_snapshot > state.visible().applied.last_applied) {
         install(state, &snapshot.manifest().meta, &snapshot).map_err(OpenError::State)?;
     }
-    let applied = state.published().applied.last_applied;
+    let applied = state.visible().applied.last_applied;
     if let Some(purged) = log.purged.filter(|purged| applied < Some(*purged)) {
         let applied = applied.map_or_else(|| "nothing".to_owned(), |applied| applied.to_string());
         return Err(OpenError::StateBehindLog { applied, purged });
@@ -231,16 +226,16 @@ fn match_state_and_log(state: &StateShared, log: &OpenedLog) -> Result<(), OpenE
     let Some(applied) = applied else {
         return Ok(());
     };
-    let is_replaced = is_replaced(applied, log)?;
+    let is_superseded = has_superseded_tail(applied, log)?;
     // A node applies what a quorum has, also before its own disk does. If it crashes then, openraft purges the log up
     // to the state, and a purged log needs a snapshot that is as new.
-    if (Some(applied) > log.last || is_replaced) && in_snapshot < Some(applied) {
+    if (Some(applied) > log.last || is_superseded) && in_snapshot < Some(applied) {
         build(state).map_err(OpenError::State)?;
     }
-    if is_replaced {
-        let forgotten = log.store.forget_up_to(applied);
-        forgotten
-            .and_then(|()| log.store.forget_after(Some(applied)))
+    if is_superseded {
+        let purge_result = log.store.enqueue_purge(applied);
+        purge_result
+            .and_then(|()| log.store.enqueue_truncate(Some(applied)))
             .map_err(OpenError::Match)?;
     }
     Ok(())
@@ -248,7 +243,7 @@ fn match_state_and_log(state: &StateShared, log: &OpenedLog) -> Result<(), OpenE
 
 /// Whether the log ends with entries that nobody followed, and the state is ahead with those that took their place. openraft would take
 /// that for damage.
-fn is_replaced(applied: LogId, log: &OpenedLog) -> Result<bool, OpenError> {
+fn has_superseded_tail(applied: LogId, log: &OpenedLog) -> Result<bool, OpenError> {
     let Some(last) = log.last else {
         return Ok(false);
     };
@@ -262,7 +257,7 @@ fn is_replaced(applied: LogId, log: &OpenedLog) -> Result<bool, OpenError> {
 
 /// Nobody counted before this start, so the bytes on disk stand for what the log holds.
 fn estimate_log_bytes(counters: &Counters, log: &OpenedLog) {
-    let on_disk = property(&log.database, rocksdb::properties::ESTIMATE_LIVE_DATA_SIZE)
-        + property(&log.database, rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES);
+    let on_disk = sum_property(&log.database, rocksdb::properties::ESTIMATE_LIVE_DATA_SIZE)
+        + sum_property(&log.database, rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES);
     counters.log_bytes.store(on_disk, Ordering::Relaxed);
 }

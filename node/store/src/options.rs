@@ -59,7 +59,7 @@ impl Default for Options {
 
 /// What log and state have in common: files reach the disk as they are written, so that no sync waits behind a whole one, and what
 /// RocksDB logs about itself stays small.
-pub(crate) fn of_either_database() -> rocksdb::Options {
+pub(crate) fn common_db_options() -> rocksdb::Options {
     let mut options = rocksdb::Options::default();
     options.create_if_missing(true);
     options.create_missing_column_families(true);

@@ -39,7 +39,7 @@ pub struct NewCluster {
 
 /// What was made.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rebuilt {
+pub struct RebuildSummary {
     /// Id of the first member.
     pub node_id: u64,
     /// Last entry that was kept.
@@ -135,28 +135,28 @@ impl RebuildError {
 /// If the folder is in use, something cannot be read or written, or the wanted entry is out of reach. What was made of
 /// the folder until then is of no use.
 pub async fn rebuild(
-    folder: &Path,
+    dir: &Path,
     options: &Options,
     (snapshot, entries): (Option<&SnapshotDir>, impl Iterator<Item = Result<Entry, BackupError>>),
     new: &NewCluster,
-) -> Result<Rebuilt, RebuildError> {
-    check_empty(folder)?;
-    let mut store = open(folder, options)?;
+) -> Result<RebuildSummary, RebuildError> {
+    check_empty(dir)?;
+    let mut store = open(dir, options)?;
     store.identity.set_cluster_id(&new.cluster_id)?;
     if let Some(snapshot) = snapshot {
         install(&store.stats.state, &snapshot.manifest().meta, snapshot)?;
     }
     let first = snapshot.map_or(0, |snapshot| index_of(snapshot.manifest().meta.last_log_id));
-    let mut replay = Replay::over(&store.stats.state);
+    let mut replay = Replay::new(&store.stats.state);
     for entry in entries {
         let entry = entry?;
         if new.keep_until.is_some_and(|last| entry.log_id.index > last) {
             break;
         }
-        replay.add(entry)?;
+        replay.apply(entry)?;
     }
-    let kept = replay.finish()?;
-    let kept_index = index_of(kept);
+    let last_kept = replay.finish()?;
+    let kept_index = index_of(last_kept);
     if let Some(wanted) = new.keep_until.filter(|wanted| *wanted != kept_index) {
         return Err(RebuildError::OutOfReach {
             wanted,
@@ -166,16 +166,19 @@ pub async fn rebuild(
     }
     let lost = store.reader.cluster().map(|cluster| cluster.cluster_id.clone());
     let lost = lost.ok_or_else(|| RebuildError::Refused("it was never initialised".to_owned()))?;
-    let at = begin(&store, kept, new)?;
+    let recovery_id = apply_recovery_entry(&store, last_kept, new)?;
     build(&store.stats.state)?;
     let node_id = store.identity.get().node_id;
-    let voted = store.log.save_vote(&Vote::new(at.leader_id.term, node_id)).await;
+    let voted = store
+        .log
+        .save_vote(&Vote::new(recovery_id.leader_id.term, node_id))
+        .await;
     voted.map_err(RebuildError::Log)?;
     store.log.close().await.map_err(RebuildError::Log)?;
-    Ok(Rebuilt {
+    Ok(RebuildSummary {
         node_id,
         kept_index,
-        at_index: at.index,
+        at_index: recovery_id.index,
         lost,
     })
 }
@@ -184,31 +187,29 @@ fn index_of(log_id: Option<LogId>) -> u64 {
     log_id.map_or(0, |log_id| log_id.index)
 }
 
-pub(crate) fn check_empty(folder: &Path) -> Result<(), RebuildError> {
-    let entries = match fs::read_dir(folder) {
+pub(crate) fn check_empty(dir: &Path) -> Result<(), RebuildError> {
+    let entries = match fs::read_dir(dir) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        Err(error) => return Err(RebuildError::file("read", folder)(error)),
+        Err(error) => return Err(RebuildError::file("read", dir)(error)),
     };
     for entry in entries {
-        let name = entry.map_err(RebuildError::file("read", folder))?.file_name();
+        let name = entry.map_err(RebuildError::file("read", dir))?.file_name();
         // Of a new file system, and of a program that has looked.
         if name != "lost+found" && name != LOCK {
-            return Err(RebuildError::NotEmpty {
-                folder: folder.to_owned(),
-            });
+            return Err(RebuildError::NotEmpty { folder: dir.to_owned() });
         }
     }
     Ok(())
 }
 
 /// The entry with which the new cluster begins, and that makes its first member the only one.
-fn begin(store: &Store, kept: Option<LogId>, new: &NewCluster) -> Result<LogId, RebuildError> {
+fn apply_recovery_entry(store: &Store, last_kept: Option<LogId>, new: &NewCluster) -> Result<LogId, RebuildError> {
     let node_id = store.identity.get().node_id;
-    let kept_index = index_of(kept);
-    let at = LogId {
+    let kept_index = index_of(last_kept);
+    let recovery_id = LogId {
         leader_id: CommittedLeaderId {
-            term: kept.map_or(0, |kept| kept.leader_id.term) + 1,
+            term: last_kept.map_or(0, |last_kept| last_kept.leader_id.term) + 1,
             node_id,
         },
         index: Recovery::first_index(kept_index, new.time),
@@ -230,12 +231,12 @@ fn begin(store: &Store, kept: Option<LogId>, new: &NewCluster) -> Result<LogId, 
     let membership = Membership::new(vec![[node_id].into()], BTreeMap::from([(node_id, member)]))
         .map_err(|error| RebuildError::Refused(error.to_string()))?;
     let entry = Entry {
-        log_id: at,
+        log_id: recovery_id,
         payload: EntryPayload::Normal(EncodedProposal::encode(&proposal)),
     };
-    let membership = StoredMembership::new(Some(at), membership);
-    match Replay::only(&store.stats.state, entry, membership)? {
-        Ok(_) => Ok(at),
+    let membership = StoredMembership::new(Some(recovery_id), membership);
+    match Replay::apply_with_membership(&store.stats.state, entry, membership)? {
+        Ok(_) => Ok(recovery_id),
         Err(rejection) => Err(RebuildError::Refused(rejection.to_string())),
     }
 }

@@ -18,8 +18,8 @@ const RECYCLABLE_TYPES: [u8; 6] = [5, 6, 7, 8, 11, 131];
 pub struct DamagedHeader(PathBuf);
 
 /// Refuses the database in `folder` if RocksDB would never finish opening it. What cannot be read is for RocksDB to report.
-pub(crate) fn check(folder: &Path) -> Result<(), DamagedHeader> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+pub(crate) fn check(dir: &Path) -> Result<(), DamagedHeader> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let damaged = entries
         .map(|entry| entry.path())
         .find(|path| has_records(path) && is_damaged(path));

@@ -17,21 +17,21 @@ use confman_core::ids::{ClusterId, LogPosition};
 use openraft::storage::RaftLogStorage as _;
 
 use crate::backup::BackupError;
-use crate::identity::{FolderLock, IdentityFile};
+use crate::identity::{DataDirLock, IdentityFile};
 use crate::model::{Entry, log_position};
-use crate::open::{RECOVERED, Store, open, open_locked};
+use crate::open::{STAGING_DIR, Store, open, open_locked};
 use crate::options::Options;
-use crate::rebuild::{NewCluster, RebuildError, Rebuilt, check_empty, rebuild};
+use crate::rebuild::{NewCluster, RebuildError, RebuildSummary, check_empty, rebuild};
 use crate::snapshot::{SnapshotDir, build};
 use crate::{crash_point, durable};
 
 /// Written once the new folder is complete.
-const COMPLETE: &str = "complete";
-const MADE: &str = "data";
-const FETCHED: &str = "backup";
-const BEFORE: &str = "before-recovery-";
+const COMPLETE_MARKER: &str = "complete";
+const STAGED_DATA_DIR: &str = "data";
+const DOWNLOAD_DIR: &str = "backup";
+const OLD_DATA_PREFIX: &str = "before-recovery-";
 /// Everything in a data folder but the lock, which stays with the folder. The identity comes last.
-const PARTS: [&str; 5] = ["log", "state", "snapshots", "floor", "identity"];
+const DATA_DIR_ENTRIES: [&str; 5] = ["log", "state", "snapshots", "floor", "identity"];
 
 /// Recovers the volume in `folder`, which must be one of the cluster `lost`. None is what it made if a run before had made
 /// it and was interrupted while moving it into place.
@@ -39,23 +39,23 @@ const PARTS: [&str; 5] = ["log", "state", "snapshots", "floor", "identity"];
 /// # Errors
 /// If the volume is in use, of another cluster, or damaged, or something cannot be written.
 pub async fn recover(
-    folder: &Path,
+    dir: &Path,
     options: &Options,
     lost: &ClusterId,
     new: &NewCluster,
-) -> Result<Option<Rebuilt>, RebuildError> {
-    if !folder.join("identity").exists() && !folder.join(RECOVERED).exists() {
+) -> Result<Option<RebuildSummary>, RebuildError> {
+    if !dir.join("identity").exists() && !dir.join(STAGING_DIR).exists() {
         return Err(RebuildError::OtherCluster {
             found: "none".to_owned(),
             expected: lost.clone(),
         });
     }
-    let lock = Arc::new(FolderLock::take(folder)?);
-    if resume(folder, Some(lost), new)? {
+    let lock = Arc::new(DataDirLock::acquire(dir)?);
+    if resume(dir, Some(lost), new)? {
         return Ok(None);
     }
-    let aside = folder.join(RECOVERED);
-    let store = open_locked(folder, options, Arc::clone(&lock))?;
+    let staging = dir.join(STAGING_DIR);
+    let store = open_locked(dir, options, Arc::clone(&lock))?;
     check_cluster(&store, lost)?;
     let snapshot = build(&store.stats.state)?;
     let first = snapshot
@@ -64,14 +64,14 @@ pub async fn recover(
         .last_log_id
         .map_or(0, |covered| covered.index + 1);
     let tail = store.log.entries(first, u64::MAX).map_err(RebuildError::Log)?;
-    durable::create_dir(&aside).map_err(RebuildError::file("create", &aside))?;
+    durable::create_dir(&staging).map_err(RebuildError::file("create", &staging))?;
     let tail = tail.into_iter().map(Ok);
-    let rebuilt = rebuild(&aside.join(MADE), options, (Some(&snapshot), tail), new).await?;
+    let rebuilt = rebuild(&staging.join(STAGED_DATA_DIR), options, (Some(&snapshot), tail), new).await?;
     drop(snapshot);
     drop(store);
-    complete(&aside, lost, new)?;
+    mark_complete(&staging, lost, new)?;
     crash_point::reach("recover-before-move");
-    take_place(folder, lost)?;
+    swap_in_staged(dir, lost)?;
     Ok(Some(rebuilt))
 }
 
@@ -80,18 +80,18 @@ pub async fn recover(
 ///
 /// # Errors
 /// If the folder is in use, or something cannot be read or moved.
-pub fn set_aside(folder: &Path, lost: &ClusterId) -> Result<bool, RebuildError> {
-    if !IdentityFile::exists(folder) {
+pub fn set_aside(dir: &Path, lost: &ClusterId) -> Result<bool, RebuildError> {
+    if !IdentityFile::exists(dir) {
         return Ok(false);
     }
-    let _lock = FolderLock::take(folder)?;
-    if IdentityFile::open(folder)?.get().cluster_id.as_ref() != Some(lost) {
+    let _lock = DataDirLock::acquire(dir)?;
+    if IdentityFile::open(dir)?.get().cluster_id.as_ref() != Some(lost) {
         return Ok(false);
     }
-    for part in PARTS {
-        move_away(folder, lost, part)?;
+    for name in DATA_DIR_ENTRIES {
+        move_aside(dir, lost, name)?;
     }
-    durable::sync_dir(folder).map_err(RebuildError::file("sync", folder))?;
+    durable::sync_dir(dir).map_err(RebuildError::file("sync", dir))?;
     Ok(true)
 }
 
@@ -99,11 +99,11 @@ pub fn set_aside(folder: &Path, lost: &ClusterId) -> Result<bool, RebuildError> 
 ///
 /// # Errors
 /// If something cannot be removed.
-pub fn remove_set_aside(folder: &Path) -> io::Result<bool> {
+pub fn remove_set_aside(dir: &Path) -> io::Result<bool> {
     let mut found = false;
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(dir)? {
         let entry = entry?;
-        if entry.file_name().to_string_lossy().starts_with(BEFORE) {
+        if entry.file_name().to_string_lossy().starts_with(OLD_DATA_PREFIX) {
             fs::remove_dir_all(entry.path())?;
             found = true;
         }
@@ -126,8 +126,8 @@ fn check_cluster(store: &Store, expected: &ClusterId) -> Result<(), RebuildError
 ///
 /// # Errors
 /// If the volume is in use, of another cluster, or damaged.
-pub async fn end_of_log(folder: &Path, options: &Options, cluster: &ClusterId) -> Result<LogPosition, RebuildError> {
-    let mut store = open(folder, options)?;
+pub async fn end_of_log(dir: &Path, options: &Options, cluster: &ClusterId) -> Result<LogPosition, RebuildError> {
+    let mut store = open(dir, options)?;
     check_cluster(&store, cluster)?;
     let last = store.log.get_log_state().await.map_err(RebuildError::Log)?.last_log_id;
     let last = last.map_or(LogPosition { term: 0, index: 0 }, |last| log_position(&last));
@@ -137,8 +137,8 @@ pub async fn end_of_log(folder: &Path, options: &Options, cluster: &ClusterId) -
 /// A volume that a backup is restored into; nobody else can use it meanwhile.
 #[derive(Debug)]
 pub struct Restore {
-    folder: PathBuf,
-    _lock: FolderLock,
+    dir: PathBuf,
+    _lock: DataDirLock,
 }
 
 impl Restore {
@@ -147,25 +147,25 @@ impl Restore {
     ///
     /// # Errors
     /// If the folder is in use or not empty, or something cannot be removed or made.
-    pub fn begin(folder: &Path, new: &NewCluster) -> Result<Option<Self>, RebuildError> {
-        durable::create_dir(folder).map_err(RebuildError::file("create", folder))?;
-        let lock = FolderLock::take(folder)?;
-        if resume(folder, None, new)? {
+    pub fn begin(dir: &Path, new: &NewCluster) -> Result<Option<Self>, RebuildError> {
+        durable::create_dir(dir).map_err(RebuildError::file("create", dir))?;
+        let lock = DataDirLock::acquire(dir)?;
+        if resume(dir, None, new)? {
             return Ok(None);
         }
-        check_empty(folder)?;
+        check_empty(dir)?;
         Ok(Some(Self {
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
             _lock: lock,
         }))
     }
 
     /// Where the files of the backup are brought to.
-    pub fn place(&self) -> PathBuf {
-        self.folder.join(RECOVERED).join(FETCHED)
+    pub fn download_dir(&self) -> PathBuf {
+        self.dir.join(STAGING_DIR).join(DOWNLOAD_DIR)
     }
 
-    /// Restores the snapshot and the entries of a backup, which are in [`Self::place`].
+    /// Restores the snapshot and the entries of a backup, which are in [`Self::download_dir`].
     ///
     /// # Errors
     /// If the wanted entry is out of reach, or something cannot be read or written. Nothing is in the volume then but what
@@ -175,78 +175,82 @@ impl Restore {
         options: &Options,
         source: (Option<&SnapshotDir>, impl Iterator<Item = Result<Entry, BackupError>>),
         new: &NewCluster,
-    ) -> Result<Rebuilt, RebuildError> {
-        let aside = self.folder.join(RECOVERED);
-        let rebuilt = rebuild(&aside.join(MADE), options, source, new).await?;
-        complete(&aside, &rebuilt.lost, new)?;
-        take_place(&self.folder, &rebuilt.lost)?;
+    ) -> Result<RebuildSummary, RebuildError> {
+        let staging = self.dir.join(STAGING_DIR);
+        let rebuilt = rebuild(&staging.join(STAGED_DATA_DIR), options, source, new).await?;
+        mark_complete(&staging, &rebuilt.lost, new)?;
+        swap_in_staged(&self.dir, &rebuilt.lost)?;
         Ok(rebuilt)
     }
 }
 
 /// What a complete run has made of what, for the run that goes on with it.
-fn label(lost: &ClusterId, new: &NewCluster) -> String {
+fn marker_text(lost: &ClusterId, new: &NewCluster) -> String {
     format!("cluster {} at {} from cluster {lost}", new.cluster_id, new.address)
 }
 
-fn complete(aside: &Path, lost: &ClusterId, new: &NewCluster) -> Result<(), RebuildError> {
-    durable::replace_file(aside, COMPLETE, label(lost, new).as_bytes()).map_err(RebuildError::file("write", aside))
+fn mark_complete(staging: &Path, lost: &ClusterId, new: &NewCluster) -> Result<(), RebuildError> {
+    durable::replace_file(staging, COMPLETE_MARKER, marker_text(lost, new).as_bytes())
+        .map_err(RebuildError::file("write", staging))
 }
 
 /// Goes on with what an interrupted run has left: true if that was complete and is in its place now, else it is gone.
-fn resume(folder: &Path, lost: Option<&ClusterId>, new: &NewCluster) -> Result<bool, RebuildError> {
-    let aside = folder.join(RECOVERED);
-    let complete = aside.join(COMPLETE);
-    let made = durable::read_if_there(&complete).map_err(RebuildError::file("read", &complete))?;
-    let Some(made) = made else {
-        if aside.exists() {
-            fs::remove_dir_all(&aside).map_err(RebuildError::file("remove", &aside))?;
+fn resume(dir: &Path, lost: Option<&ClusterId>, new: &NewCluster) -> Result<bool, RebuildError> {
+    let staging = dir.join(STAGING_DIR);
+    let marker_path = staging.join(COMPLETE_MARKER);
+    let marker = durable::read_if_exists(&marker_path).map_err(RebuildError::file("read", &marker_path))?;
+    let Some(marker) = marker else {
+        if staging.exists() {
+            fs::remove_dir_all(&staging).map_err(RebuildError::file("remove", &staging))?;
         }
         return Ok(false);
     };
-    let made = String::from_utf8_lossy(&made).into_owned();
-    let from = made.rsplit(' ').next().and_then(|id| ClusterId::parse(id).ok());
+    let marker = String::from_utf8_lossy(&marker).into_owned();
+    let from = marker.rsplit(' ').next().and_then(|id| ClusterId::parse(id).ok());
     match from {
-        Some(from) if lost.is_none_or(|lost| *lost == from) && made == label(&from, new) => {
-            take_place(folder, &from)?;
+        Some(from) if lost.is_none_or(|lost| *lost == from) && marker == marker_text(&from, new) => {
+            swap_in_staged(dir, &from)?;
             Ok(true)
         }
-        Some(_) | None => Err(RebuildError::OtherRun { made, folder: aside }),
+        Some(_) | None => Err(RebuildError::OtherRun {
+            made: marker,
+            folder: staging,
+        }),
     }
 }
 
 /// Keeps what the lost cluster had beside what takes its place.
-fn move_away(folder: &Path, lost: &ClusterId, part: &str) -> Result<(), RebuildError> {
-    let (place, before) = (folder.join(part), folder.join(format!("{BEFORE}{lost}")));
-    if place.exists() {
-        durable::create_dir(&before).map_err(RebuildError::file("create", &before))?;
-        durable::publish_dir(&place, &before.join(part)).map_err(RebuildError::file("move away", &place))?;
+fn move_aside(dir: &Path, lost: &ClusterId, name: &str) -> Result<(), RebuildError> {
+    let (path, old_data_dir) = (dir.join(name), dir.join(format!("{OLD_DATA_PREFIX}{lost}")));
+    if path.exists() {
+        durable::create_dir(&old_data_dir).map_err(RebuildError::file("create", &old_data_dir))?;
+        durable::rename_and_sync(&path, &old_data_dir.join(name)).map_err(RebuildError::file("move away", &path))?;
     }
     Ok(())
 }
 
 /// Moves the old parts away and the new ones into their place. A part that was moved by an earlier run is not there any
 /// more.
-fn take_place(folder: &Path, lost: &ClusterId) -> Result<(), RebuildError> {
-    let aside = folder.join(RECOVERED);
-    for part in PARTS {
-        let (made, place) = (aside.join(MADE).join(part), folder.join(part));
-        if !made.exists() {
+fn swap_in_staged(dir: &Path, lost: &ClusterId) -> Result<(), RebuildError> {
+    let staging = dir.join(STAGING_DIR);
+    for name in DATA_DIR_ENTRIES {
+        let (staged, target) = (staging.join(STAGED_DATA_DIR).join(name), dir.join(name));
+        if !staged.exists() {
             continue;
         }
-        move_away(folder, lost, part)?;
+        move_aside(dir, lost, name)?;
         crash_point::reach("recover-between-moves");
-        durable::publish_dir(&made, &place).map_err(RebuildError::file("move", &made))?;
+        durable::rename_and_sync(&staged, &target).map_err(RebuildError::file("move", &staged))?;
     }
-    durable::sync_dir(folder).map_err(RebuildError::file("sync", folder))?;
+    durable::sync_dir(dir).map_err(RebuildError::file("sync", dir))?;
     // What says that it is complete goes last: a run that ends in between is gone on with.
-    for left in [MADE, FETCHED] {
-        let left = aside.join(left);
-        if left.exists() {
-            fs::remove_dir_all(&left).map_err(RebuildError::file("remove", &left))?;
+    for leftover in [STAGED_DATA_DIR, DOWNLOAD_DIR] {
+        let leftover = staging.join(leftover);
+        if leftover.exists() {
+            fs::remove_dir_all(&leftover).map_err(RebuildError::file("remove", &leftover))?;
         }
     }
     crash_point::reach("recover-before-end");
-    fs::remove_dir_all(&aside).map_err(RebuildError::file("remove", &aside))?;
-    durable::sync_dir(folder).map_err(RebuildError::file("sync", folder))
+    fs::remove_dir_all(&staging).map_err(RebuildError::file("remove", &staging))?;
+    durable::sync_dir(dir).map_err(RebuildError::file("sync", dir))
 }

@@ -72,12 +72,12 @@ impl ReplicaHash {
                 agreed: agreed.hash,
             });
         }
-        self.note(index);
+        self.take_checkpoint(index);
         Ok(())
     }
 
     /// Notes what this replica has come to at `index`, without a look at others.
-    pub(super) fn note(&mut self, index: u64) {
+    pub(super) fn take_checkpoint(&mut self, index: u64) {
         self.checkpoint = Some(Checkpoint {
             index,
             hash: std::mem::replace(&mut self.rolling, Digest::ZERO),
@@ -107,7 +107,7 @@ impl RowHash {
 mod tests {
     use super::*;
 
-    fn after(index: u64, rows: &[(&[u8], Option<&[u8]>)]) -> ReplicaHash {
+    fn hash_after(index: u64, rows: &[(&[u8], Option<&[u8]>)]) -> ReplicaHash {
         let mut replica = ReplicaHash::default();
         let mut hash = RowHash::default();
         for (key, bytes) in rows {
@@ -118,30 +118,33 @@ mod tests {
     }
 
     #[test]
-    fn every_part_of_a_row_counts() {
-        let one = after(1, &[(b"key", Some(b"value"))]);
-        assert_eq!(one, after(1, &[(b"key", Some(b"value"))]));
+    fn hash_depends_on_index_key_and_value() {
+        let one = hash_after(1, &[(b"key", Some(b"value"))]);
+        assert_eq!(one, hash_after(1, &[(b"key", Some(b"value"))]));
         for other in [
-            after(2, &[(b"key", Some(b"value"))]),
-            after(1, &[(b"kez", Some(b"value"))]),
-            after(1, &[(b"key", Some(b"valuf"))]),
-            after(1, &[(b"key", None)]),
-            after(1, &[(b"keyv", Some(b"alue"))]),
-            after(1, &[]),
+            hash_after(2, &[(b"key", Some(b"value"))]),
+            hash_after(1, &[(b"kez", Some(b"value"))]),
+            hash_after(1, &[(b"key", Some(b"valuf"))]),
+            hash_after(1, &[(b"key", None)]),
+            hash_after(1, &[(b"keyv", Some(b"alue"))]),
+            hash_after(1, &[]),
         ] {
             assert_ne!(one, other);
         }
     }
 
-    fn noted(rows: &[(&[u8], Option<&[u8]>)]) -> ReplicaHash {
-        let mut replica = after(4, rows);
-        replica.note(5);
+    fn checkpointed(rows: &[(&[u8], Option<&[u8]>)]) -> ReplicaHash {
+        let mut replica = hash_after(4, rows);
+        replica.take_checkpoint(5);
         replica
     }
 
     #[test]
-    fn only_a_replica_that_noted_something_else_at_the_same_index_has_diverged() {
-        let (one, other) = (noted(&[(b"key", Some(b"1"))]), noted(&[(b"key", Some(b"2"))]));
+    fn only_different_hash_at_same_index_diverges() {
+        let (one, other) = (
+            checkpointed(&[(b"key", Some(b"1"))]),
+            checkpointed(&[(b"key", Some(b"2"))]),
+        );
         let agreed = CompareReplicas {
             agreed: one.checkpoint.clone(),
             ..CompareReplicas::default()
@@ -161,22 +164,25 @@ mod tests {
         assert!(ReplicaHash::default().compare(9, agreed.clone()).is_ok(), "a newcomer");
         let mut again = one;
         again.compare(9, agreed).expect("it agrees");
-        assert_eq!(again.checkpoint.map(|noted| noted.index), Some(9));
+        assert_eq!(again.checkpoint.map(|checkpoint| checkpoint.index), Some(9));
         assert_eq!(again.rolling, Digest::ZERO);
     }
 
     #[test]
-    fn what_another_version_wrote_is_not_compared() {
+    fn hashes_of_different_versions_are_not_compared() {
         let agreed = CompareReplicas {
-            agreed: noted(&[(b"key", Some(b"1"))]).checkpoint,
+            agreed: checkpointed(&[(b"key", Some(b"1"))]).checkpoint,
             ..CompareReplicas::default()
         };
-        let mut upgraded = after(3, &[(b"key", Some(b"2"))]);
+        let mut upgraded = hash_after(3, &[(b"key", Some(b"2"))]);
         "0.0.1".clone_into(&mut upgraded.version);
         upgraded.add(4, RowHash::default());
-        upgraded.note(5);
+        upgraded.take_checkpoint(5);
         assert_eq!(
-            upgraded.checkpoint.as_ref().map(|noted| noted.version.as_str()),
+            upgraded
+                .checkpoint
+                .as_ref()
+                .map(|checkpoint| checkpoint.version.as_str()),
             Some("")
         );
         assert!(upgraded.compare(9, agreed).is_ok());

@@ -16,5 +16,5 @@ pub use self::receive::{SnapshotInbox, SnapshotReceiver};
 pub use crate::model::{SnapshotChunk, SnapshotFile, SnapshotManifest};
 pub use crate::snapshot_dir::{FILES, MANIFEST, SnapshotChunks, SnapshotDir, SnapshotError};
 
-const BUILDING: &str = "building-";
-const INCOMING: &str = "incoming-";
+const BUILDING_PREFIX: &str = "building-";
+const INCOMING_PREFIX: &str = "incoming-";

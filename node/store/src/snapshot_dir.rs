@@ -108,26 +108,26 @@ impl SnapshotError {
 impl SnapshotManifest {
     /// Refuses names that would leave the folder, and lists that no snapshot has.
     pub(crate) fn check(&self) -> Result<(), SnapshotError> {
-        let refused = |detail: String| Err(SnapshotError::Refused { detail });
+        let reject = |detail: String| Err(SnapshotError::Refused { detail });
         if self.files.len() > MAX_FILES {
-            return refused(format!("{} files, the limit is {MAX_FILES}", self.files.len()));
+            return reject(format!("{} files, the limit is {MAX_FILES}", self.files.len()));
         }
         let mut names = BTreeSet::new();
         for SnapshotFile { name, .. } in &self.files {
             if !is_state_file(name) {
-                return refused(format!(
+                return reject(format!(
                     "{:?} is no file of a state",
                     name.chars().take(64).collect::<String>()
                 ));
             }
             if !names.insert(name) {
-                return refused(format!("{name} is listed twice"));
+                return reject(format!("{name} is listed twice"));
             }
         }
         if names.iter().any(|name| *name == "CURRENT") {
             Ok(())
         } else {
-            refused("there is no CURRENT".to_owned())
+            reject("there is no CURRENT".to_owned())
         }
     }
 }
@@ -150,7 +150,7 @@ pub(crate) fn is_state_file(name: &str) -> bool {
 pub type Snapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotDir>;
 
 /// What a transfer that broke off has left. Its folder goes with it.
-pub(crate) struct BrokenOff {
+pub(crate) struct PartialSnapshot {
     pub(crate) snapshot: SnapshotDir,
     /// Numbers of the files that are whole.
     pub(crate) complete: BTreeSet<u32>,
@@ -162,28 +162,28 @@ pub struct SnapshotDir(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
-    folder: PathBuf,
+    dir: PathBuf,
     manifest: SnapshotManifest,
     /// Removed when the last handle goes.
-    doomed: AtomicBool,
+    delete_on_drop: AtomicBool,
 }
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        if self.doomed.load(Ordering::Relaxed)
-            && let Err(error) = std::fs::remove_dir_all(&self.folder)
+        if self.delete_on_drop.load(Ordering::Relaxed)
+            && let Err(error) = std::fs::remove_dir_all(&self.dir)
         {
-            tracing::warn!(folder = %self.folder.display(), %error, "failed to remove a snapshot; the next start will");
+            tracing::warn!(folder = %self.dir.display(), %error, "failed to remove a snapshot; the next start will");
         }
     }
 }
 
 impl SnapshotDir {
-    pub(crate) fn new(folder: PathBuf, manifest: SnapshotManifest) -> Self {
+    pub(crate) fn new(dir: PathBuf, manifest: SnapshotManifest) -> Self {
         Self(Arc::new(Inner {
-            folder,
+            dir,
             manifest,
-            doomed: AtomicBool::new(false),
+            delete_on_drop: AtomicBool::new(false),
         }))
     }
 
@@ -191,13 +191,13 @@ impl SnapshotDir {
     ///
     /// # Errors
     /// If a file is missing or has another length, or the manifest is refused.
-    pub fn load(folder: &Path) -> Result<Self, SnapshotError> {
-        let path = folder.join(MANIFEST);
+    pub fn load(dir: &Path) -> Result<Self, SnapshotError> {
+        let path = dir.join(MANIFEST);
         let bytes = std::fs::read(&path).map_err(SnapshotError::file("read", &path))?;
         let manifest: SnapshotManifest = codec::decode_slice(&bytes)?;
         manifest.check()?;
         for SnapshotFile { name, length, .. } in &manifest.files {
-            let path = folder.join(FILES).join(name);
+            let path = dir.join(FILES).join(name);
             let found = std::fs::metadata(&path)
                 .map_err(SnapshotError::file("read", &path))?
                 .len();
@@ -205,7 +205,7 @@ impl SnapshotDir {
                 return Err(SnapshotError::Damaged { name: name.clone() });
             }
         }
-        Ok(Self::new(folder.to_owned(), manifest))
+        Ok(Self::new(dir.to_owned(), manifest))
     }
 
     /// What it covers, and its files.
@@ -214,44 +214,44 @@ impl SnapshotDir {
     }
 
     /// The content of its files but for those with the numbers `without`, in pieces of at most `chunk_bytes`. Blocking.
-    pub fn chunks(&self, chunk_bytes: usize, without: &[u32]) -> SnapshotChunks {
+    pub fn chunks(&self, chunk_bytes: usize, skip: &[u32]) -> SnapshotChunks {
         SnapshotChunks {
             snapshot: self.clone(),
-            without: without.iter().map(|number| *number as usize).collect(),
+            skip: skip.iter().map(|number| *number as usize).collect(),
             chunk_bytes: chunk_bytes.max(1),
-            file: 0,
+            file_index: 0,
             offset: 0,
             crc32c: 0,
-            open: None,
+            current_file: None,
         }
     }
 
     /// Where its manifest is.
     pub fn manifest_path(&self) -> PathBuf {
-        self.0.folder.join(MANIFEST)
+        self.0.dir.join(MANIFEST)
     }
 
     /// Where its file `name` is.
     pub fn file_path(&self, name: &str) -> PathBuf {
-        self.files().join(name)
+        self.files_dir().join(name)
     }
 
-    pub(crate) fn folder(&self) -> &Path {
-        &self.0.folder
+    pub(crate) fn dir(&self) -> &Path {
+        &self.0.dir
     }
 
-    pub(crate) fn files(&self) -> PathBuf {
-        self.0.folder.join(FILES)
+    pub(crate) fn files_dir(&self) -> PathBuf {
+        self.0.dir.join(FILES)
     }
 
     /// The folder goes with the last handle.
-    pub(crate) fn doom(&self) {
-        self.0.doomed.store(true, Ordering::Relaxed);
+    pub(crate) fn mark_for_deletion(&self) {
+        self.0.delete_on_drop.store(true, Ordering::Relaxed);
     }
 }
 
 /// Name of the folder of a snapshot as of `last`.
-pub(crate) fn folder_name(last: Option<&LogId>) -> String {
+pub(crate) fn dir_name(last: Option<&LogId>) -> String {
     let (index, term, node) = last.map_or((0, 0, 0), |last| {
         (last.index, last.leader_id.term, last.leader_id.node_id)
     });
@@ -263,69 +263,69 @@ pub(crate) fn folder_name(last: Option<&LogId>) -> String {
 #[derive(Debug)]
 pub struct SnapshotChunks {
     snapshot: SnapshotDir,
-    without: BTreeSet<usize>,
+    skip: BTreeSet<usize>,
     chunk_bytes: usize,
-    file: usize,
+    file_index: usize,
     offset: u64,
     crc32c: u32,
-    open: Option<File>,
+    current_file: Option<File>,
 }
 
 impl Iterator for SnapshotChunks {
     type Item = io::Result<SnapshotChunk>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let chunk = self.read();
+        let chunk = self.next_chunk();
         if !matches!(chunk, Some(Ok(_))) {
-            self.file = usize::MAX;
+            self.file_index = usize::MAX;
         }
         chunk
     }
 }
 
 impl SnapshotChunks {
-    fn read(&mut self) -> Option<io::Result<SnapshotChunk>> {
+    fn next_chunk(&mut self) -> Option<io::Result<SnapshotChunk>> {
         loop {
-            let SnapshotFile { name, length, crc32c } = self.snapshot.manifest().files.get(self.file)?;
-            let left = length - self.offset;
-            if left == 0 || self.without.contains(&self.file) {
-                self.file += 1;
+            let SnapshotFile { name, length, crc32c } = self.snapshot.manifest().files.get(self.file_index)?;
+            let remaining = length - self.offset;
+            if remaining == 0 || self.skip.contains(&self.file_index) {
+                self.file_index += 1;
                 self.offset = 0;
                 self.crc32c = 0;
-                self.open = None;
+                self.current_file = None;
                 continue;
             }
-            let path = self.snapshot.files().join(name);
-            let wanted = usize::try_from(left).unwrap_or(usize::MAX).min(self.chunk_bytes);
-            let (is_last, expected) = (wanted as u64 == left, *crc32c);
-            let piece = self.read_piece(&path, wanted);
-            if piece.is_ok() && is_last && self.crc32c != expected {
-                return Some(Err(damaged(&path)));
+            let path = self.snapshot.files_dir().join(name);
+            let size = usize::try_from(remaining).unwrap_or(usize::MAX).min(self.chunk_bytes);
+            let (is_last, expected) = (size as u64 == remaining, *crc32c);
+            let chunk = self.read_chunk(&path, size);
+            if chunk.is_ok() && is_last && self.crc32c != expected {
+                return Some(Err(corruption_error(&path)));
             }
-            return Some(piece);
+            return Some(chunk);
         }
     }
 
-    fn read_piece(&mut self, path: &Path, wanted: usize) -> io::Result<SnapshotChunk> {
-        let file = match &mut self.open {
+    fn read_chunk(&mut self, path: &Path, size: usize) -> io::Result<SnapshotChunk> {
+        let file = match &mut self.current_file {
             Some(file) => file,
-            None => self.open.insert(File::open(path)?),
+            None => self.current_file.insert(File::open(path)?),
         };
-        let mut bytes = vec![0; wanted];
+        let mut bytes = vec![0; size];
         file.read_exact(&mut bytes)?;
         self.crc32c = crc32c::crc32c_append(self.crc32c, &bytes);
         let chunk = SnapshotChunk {
-            file: u32::try_from(self.file).map_err(io::Error::other)?,
+            file: u32::try_from(self.file_index).map_err(io::Error::other)?,
             offset: self.offset,
             bytes: bytes.into(),
         };
-        self.offset += wanted as u64;
+        self.offset += size as u64;
         Ok(chunk)
     }
 }
 
 /// A file of this node is not what was written.
-fn damaged(path: &Path) -> io::Error {
+fn corruption_error(path: &Path) -> io::Error {
     let detail = format!(
         "{} is damaged; empty the data directory of this node, so that it joins as a new member",
         path.display()
@@ -334,10 +334,10 @@ fn damaged(path: &Path) -> io::Error {
 }
 
 /// Writes the manifest into `folder`, whose files are in place, and makes all of it durable.
-pub(crate) fn seal(folder: &Path, manifest: &SnapshotManifest) -> Result<(), SnapshotError> {
-    let files = folder.join(FILES);
+pub(crate) fn write_manifest(dir: &Path, manifest: &SnapshotManifest) -> Result<(), SnapshotError> {
+    let files = dir.join(FILES);
     durable::sync_dir(&files).map_err(SnapshotError::file("sync", &files))?;
     crash_point::reach("snapshot-before-manifest");
-    durable::replace_file(folder, MANIFEST, &codec::encode(manifest))
-        .map_err(SnapshotError::file("write the manifest of", folder))
+    durable::replace_file(dir, MANIFEST, &codec::encode(manifest))
+        .map_err(SnapshotError::file("write the manifest of", dir))
 }

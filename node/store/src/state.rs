@@ -15,22 +15,22 @@ use parking_lot::{Mutex, RwLock};
 use rocksdb::Cache;
 use tokio::sync::watch;
 
-use crate::apply_observer::Observed;
+use crate::apply_observer::ObserverSlot;
 use crate::codec::AppliedRow;
 use crate::counters::Counters;
 use crate::fault::FaultHandle;
 use crate::generation::{Generation, GenerationError, ReadError, decode_row};
-use crate::identity::FolderLock;
+use crate::identity::DataDirLock;
 use crate::keys::{self, Family};
 use crate::model::log_position;
 use crate::options::Options;
-use crate::snapshot_dir::{BrokenOff, SnapshotDir};
+use crate::snapshot_dir::{PartialSnapshot, SnapshotDir};
 
 /// Every namespace by its path, in memory: each request needs some.
 pub type NamespaceMap = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 
 /// One state that readers may see: database, namespaces and position that belong together.
-pub(crate) struct Published {
+pub(crate) struct VisibleState {
     pub(crate) generation: Arc<Generation>,
     pub(crate) namespaces: Arc<NamespaceMap>,
     pub(crate) cluster: Option<Arc<ClusterRecord>>,
@@ -39,7 +39,7 @@ pub(crate) struct Published {
     pub(crate) applied: AppliedRow,
 }
 
-impl Published {
+impl VisibleState {
     /// What `generation` holds.
     pub(crate) fn load(generation: Arc<Generation>) -> Result<Self, ReadError> {
         let applied = generation.applied()?;
@@ -73,40 +73,40 @@ impl Published {
 }
 
 /// What state machine, readers and snapshot builders share.
-pub(crate) struct StateShared {
-    published: ArcSwap<Published>,
+pub(crate) struct SharedState {
+    visible: ArcSwap<VisibleState>,
     position: watch::Sender<Option<LogPosition>>,
     /// The newest snapshot.
     pub(crate) snapshot: Mutex<Option<SnapshotDir>>,
     /// What there is of a snapshot that came in part; none once a whole one is there.
-    pub(crate) broken_off: Mutex<Option<BrokenOff>>,
+    pub(crate) partial_snapshot: Mutex<Option<PartialSnapshot>>,
     /// Held while a snapshot is built or installed, which may take seconds.
-    pub(crate) making_snapshot: Mutex<()>,
-    pub(crate) state_folder: PathBuf,
-    pub(crate) snapshots_folder: PathBuf,
+    pub(crate) snapshot_lock: Mutex<()>,
+    pub(crate) state_dir: PathBuf,
+    pub(crate) snapshots_dir: PathBuf,
     pub(crate) options: Options,
     pub(crate) cache: Cache,
     pub(crate) counters: Arc<Counters>,
     pub(crate) fault: FaultHandle,
     /// Who looks on while entries are applied.
-    pub(crate) observed: Observed,
-    _lock: Arc<FolderLock>,
+    pub(crate) observer: ObserverSlot,
+    _lock: Arc<DataDirLock>,
 }
 
 /// What the state is opened with.
-pub(crate) struct StateParts {
-    pub(crate) state_folder: PathBuf,
-    pub(crate) snapshots_folder: PathBuf,
+pub(crate) struct StateOpenArgs {
+    pub(crate) state_dir: PathBuf,
+    pub(crate) snapshots_dir: PathBuf,
     pub(crate) options: Options,
     pub(crate) cache: Cache,
     pub(crate) counters: Arc<Counters>,
     pub(crate) fault: FaultHandle,
-    pub(crate) lock: Arc<FolderLock>,
+    pub(crate) lock: Arc<DataDirLock>,
 }
 
-impl StateShared {
+impl SharedState {
     /// What was read. A node whose state is damaged must not go on beside others whose state is not: whoever sees it raises the fault.
-    pub(crate) fn sound<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
+    pub(crate) fn fault_on_corruption<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
         read.inspect_err(|error| {
             if error.is_damage() {
                 self.fault.raise("read the state", &with_causes(error));
@@ -114,42 +114,42 @@ impl StateShared {
         })
     }
 
-    pub(crate) fn new(parts: StateParts, published: Published, snapshot: Option<SnapshotDir>) -> Arc<Self> {
-        let StateParts {
-            state_folder,
-            snapshots_folder,
+    pub(crate) fn new(args: StateOpenArgs, visible: VisibleState, snapshot: Option<SnapshotDir>) -> Arc<Self> {
+        let StateOpenArgs {
+            state_dir,
+            snapshots_dir,
             options,
             cache,
             counters,
             fault,
             lock,
-        } = parts;
+        } = args;
         Arc::new(Self {
-            position: watch::Sender::new(published.position()),
-            published: ArcSwap::from_pointee(published),
+            position: watch::Sender::new(visible.position()),
+            visible: ArcSwap::from_pointee(visible),
             snapshot: Mutex::new(snapshot),
-            broken_off: Mutex::new(None),
-            making_snapshot: Mutex::new(()),
-            state_folder,
-            snapshots_folder,
+            partial_snapshot: Mutex::new(None),
+            snapshot_lock: Mutex::new(()),
+            state_dir,
+            snapshots_dir,
             options,
             cache,
             counters,
             fault,
-            observed: Observed::default(),
+            observer: ObserverSlot::default(),
             _lock: lock,
         })
     }
 
     /// The state that readers see now.
-    pub(crate) fn published(&self) -> Arc<Published> {
-        self.published.load_full()
+    pub(crate) fn visible(&self) -> Arc<VisibleState> {
+        self.visible.load_full()
     }
 
     /// Lets readers see `state`.
-    pub(crate) fn publish(&self, state: Published) {
+    pub(crate) fn set_visible(&self, state: VisibleState) {
         let position = state.position();
-        self.published.store(Arc::new(state));
+        self.visible.store(Arc::new(state));
         self.position.send_replace(position);
     }
 
@@ -158,7 +158,7 @@ impl StateShared {
     }
 
     /// Opens the generation in `folder`.
-    pub(crate) fn open_generation(&self, folder: &Path) -> Result<Generation, GenerationError> {
-        Generation::open(folder, &self.options, &self.cache)
+    pub(crate) fn open_generation(&self, dir: &Path) -> Result<Generation, GenerationError> {
+        Generation::open(dir, &self.options, &self.cache)
     }
 }

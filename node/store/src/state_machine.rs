@@ -19,21 +19,21 @@ use openraft::{EntryPayload, OptionalSend};
 use self::overlay::Overlay;
 pub(crate) use self::replay::Replay;
 pub use self::replay::ReplayError;
-use crate::apply_observer::{ApplyStep, Observed};
+use crate::apply_observer::{ApplyStep, ObserverSlot};
 use crate::codec::{AppliedRow, CodecError};
 use crate::generation::ReadError;
-use crate::model::{Answer, Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig, Verdict, log_position};
+use crate::model::{Entry, EntryResult, LogId, SnapshotMeta, StoredMembership, TypeConfig, Verdict, log_position};
 use crate::replica_hash::{Diverged, RowHash};
 use crate::snapshot::{SnapshotBuilder, install};
 use crate::snapshot_dir::{Snapshot, SnapshotDir};
-use crate::state::{Published, StateShared};
+use crate::state::{SharedState, VisibleState};
 use crate::view::rows::View;
 
 /// Most entries that one batch takes: bounds how long the first of them waits for its answer, and how long apply holds
 /// its thread.
-const CHUNK_ENTRIES: usize = 256;
+const MAX_BATCH_ENTRIES: usize = 256;
 /// Bytes after which a batch is written.
-const CHUNK_BYTES: usize = 4 << 20;
+const MAX_BATCH_BYTES: usize = 4 << 20;
 
 /// Why a committed entry could not be applied. Each of these stops the node: skipping the entry would make it differ.
 #[derive(Debug, thiserror::Error)]
@@ -53,49 +53,49 @@ enum ApplyError {
 }
 
 /// Entries of one batch.
-struct Chunk {
+struct ApplyBatch {
     started: Instant,
     view: View<Overlay>,
     applied: AppliedRow,
-    answers: Vec<(Option<ApplyResponder<TypeConfig>>, Answer)>,
+    results: Vec<(Option<ApplyResponder<TypeConfig>>, EntryResult)>,
     /// Nobody is left that could be right instead.
-    is_alone: bool,
+    is_recovery: bool,
 }
 
-impl Chunk {
-    fn over(base: Arc<Published>) -> Self {
+impl ApplyBatch {
+    fn new(base: Arc<VisibleState>) -> Self {
         Self {
             started: Instant::now(),
             applied: base.applied.clone(),
-            view: View::over(base),
-            answers: Vec::new(),
-            is_alone: false,
+            view: View::with_overlay(base),
+            results: Vec::new(),
+            is_recovery: false,
         }
     }
 
     /// For what is left of a cluster.
-    fn alone(base: Arc<Published>) -> Self {
+    fn for_recovery(base: Arc<VisibleState>) -> Self {
         Self {
-            is_alone: true,
-            ..Self::over(base)
+            is_recovery: true,
+            ..Self::new(base)
         }
     }
 
     fn is_full(&self) -> bool {
-        self.answers.len() >= CHUNK_ENTRIES || self.view.batch_bytes() >= CHUNK_BYTES
+        self.results.len() >= MAX_BATCH_ENTRIES || self.view.batch_bytes() >= MAX_BATCH_BYTES
     }
 
     fn add(
         &mut self,
         entry: Entry,
         responder: Option<ApplyResponder<TypeConfig>>,
-        observed: &Observed,
+        observer: &ObserverSlot,
     ) -> Result<(), ApplyError> {
         let position = log_position(&entry.log_id);
-        if self.answers.is_empty() {
+        if self.results.is_empty() {
             self.started = Instant::now();
         }
-        let mut written = RowHash::default();
+        let mut row_hash = RowHash::default();
         let verdict = match entry.payload {
             EntryPayload::Blank => None,
             EntryPayload::Normal(proposal) => {
@@ -104,42 +104,42 @@ impl Chunk {
                     source,
                 })?;
                 let started = Instant::now();
-                let applied = apply(&self.view, position, &proposal)?;
-                observed.step(ApplyStep::Decided {
+                let transition = apply(&self.view, position, &proposal)?;
+                observer.notify(ApplyStep::Decided {
                     position,
                     command: &proposal.command,
-                    applied: &applied,
+                    applied: &transition,
                     started,
                 });
                 if let Command::CompareReplicas(mut comparison) = proposal.command {
                     self.applied.kept = std::mem::take(&mut comparison.kept);
-                    if self.is_alone {
-                        self.applied.replica_hash.note(position.index);
+                    if self.is_recovery {
+                        self.applied.replica_hash.take_checkpoint(position.index);
                     } else {
                         self.applied.replica_hash.compare(position.index, comparison)?;
                     }
                 }
-                written = self.view.write(applied.changes)?;
-                Some(applied.result) as Option<Verdict>
+                row_hash = self.view.stage(transition.changes)?;
+                Some(transition.result) as Option<Verdict>
             }
             EntryPayload::Membership(membership) => {
                 self.applied.change_membership(entry.log_id, membership);
                 None
             }
         };
-        self.applied.replica_hash.add(position.index, written);
+        self.applied.replica_hash.add(position.index, row_hash);
         self.applied.last_applied = Some(entry.log_id);
-        self.answers.push((responder, Answer { position, verdict }));
+        self.results.push((responder, EntryResult { position, verdict }));
         Ok(())
     }
 
-    fn commit(self, shared: &StateShared) -> Result<(), ApplyError> {
-        let published = self.view.commit(self.applied).map_err(ApplyError::Write)?;
-        shared.publish(published);
-        shared.observed.step(ApplyStep::Written { started: self.started });
-        for (responder, answer) in self.answers {
+    fn commit(self, shared: &SharedState) -> Result<(), ApplyError> {
+        let visible = self.view.commit(self.applied).map_err(ApplyError::Write)?;
+        shared.set_visible(visible);
+        shared.observer.notify(ApplyStep::Written { started: self.started });
+        for (responder, result) in self.results {
             if let Some(responder) = responder {
-                responder.send(answer);
+                responder.send(result);
             }
         }
         Ok(())
@@ -148,15 +148,15 @@ impl Chunk {
 
 /// The state machine that openraft drives.
 pub struct StateMachine {
-    shared: Arc<StateShared>,
+    shared: Arc<SharedState>,
 }
 
 impl StateMachine {
-    pub(crate) fn new(shared: Arc<StateShared>) -> Self {
+    pub(crate) fn new(shared: Arc<SharedState>) -> Self {
         Self { shared }
     }
 
-    fn failed(&self, error: &ApplyError) -> io::Error {
+    fn raise_fault(&self, error: &ApplyError) -> io::Error {
         self.shared.fault.raise("apply the log", &with_causes(&error)).into()
     }
 }
@@ -172,7 +172,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             replica_hash: _,
             removed: _,
             kept: _,
-        } = self.shared.published().applied.clone();
+        } = self.shared.visible().applied.clone();
         Ok((last_applied, membership))
     }
 
@@ -183,17 +183,17 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         self.shared.fault.check()?;
         let mut at_end = false;
         while !at_end {
-            let mut chunk = Chunk::over(self.shared.published());
-            while !at_end && !chunk.is_full() {
+            let mut batch = ApplyBatch::new(self.shared.visible());
+            while !at_end && !batch.is_full() {
                 match entries.try_next().await? {
-                    Some((entry, responder)) => chunk
-                        .add(entry, responder, &self.shared.observed)
-                        .map_err(|error| self.failed(&error))?,
+                    Some((entry, responder)) => batch
+                        .add(entry, responder, &self.shared.observer)
+                        .map_err(|error| self.raise_fault(&error))?,
                     None => at_end = true,
                 }
             }
-            if !chunk.answers.is_empty() {
-                chunk.commit(&self.shared).map_err(|error| self.failed(&error))?;
+            if !batch.results.is_empty() {
+                batch.commit(&self.shared).map_err(|error| self.raise_fault(&error))?;
                 tokio::task::yield_now().await;
             }
         }

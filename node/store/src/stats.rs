@@ -11,7 +11,7 @@ use rocksdb::{DB, properties};
 
 use crate::apply_observer::ApplyObserver;
 use crate::counters::Counters;
-use crate::state::StateShared;
+use crate::state::SharedState;
 
 /// Size of the files that large values are in.
 const TOTAL_BLOB_FILE_SIZE: &CStr = c"rocksdb.total-blob-file-size";
@@ -22,18 +22,18 @@ pub struct StoreStats {
     pub(crate) counters: Arc<Counters>,
     pub(crate) log: Arc<DB>,
     pub(crate) log_options: Arc<rocksdb::Options>,
-    pub(crate) state: Arc<StateShared>,
+    pub(crate) state: Arc<SharedState>,
 }
 
 impl StoreStats {
     /// Lets `observer` look on while entries are applied; only the first one given does.
     pub fn observe_applies(&self, observer: ApplyObserver) {
-        self.state.observed.set(observer);
+        self.state.observer.set(observer);
     }
 
     /// What the last comparison of the replicas noted here; none before the first.
     pub fn checkpoint(&self) -> Option<Checkpoint> {
-        self.state.published().applied.replica_hash.checkpoint.clone()
+        self.state.visible().applied.replica_hash.checkpoint.clone()
     }
 
     /// Bytes of log entries written since the newest snapshot; an estimate right after a start.
@@ -76,8 +76,8 @@ impl StoreStats {
     }
 
     /// How long the disk has been at what it writes for the log now; zero if that is nothing.
-    pub fn writes_for(&self) -> Duration {
-        let since = *self.counters.writing_since.lock();
+    pub fn current_write_duration(&self) -> Duration {
+        let since = *self.counters.write_started_at.lock();
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
@@ -88,29 +88,29 @@ impl StoreStats {
 
     /// Memory of RocksDB: write buffers of both databases, table readers, and the shared block cache.
     pub fn rocksdb_memory_bytes(&self) -> u64 {
-        let generation = self.state.published().generation.clone();
-        let of = |database: &DB| {
-            property(database, properties::CUR_SIZE_ALL_MEM_TABLES)
-                + property(database, properties::ESTIMATE_TABLE_READERS_MEM)
+        let generation = self.state.visible().generation.clone();
+        let memory_of = |database: &DB| {
+            sum_property(database, properties::CUR_SIZE_ALL_MEM_TABLES)
+                + sum_property(database, properties::ESTIMATE_TABLE_READERS_MEM)
         };
-        of(&self.log) + of(generation.database()) + property(&self.log, properties::BLOCK_CACHE_USAGE)
+        memory_of(&self.log) + memory_of(generation.database()) + sum_property(&self.log, properties::BLOCK_CACHE_USAGE)
     }
 
     /// Bytes of the log's tables on disk, WAL not counted.
     pub fn log_disk_bytes(&self) -> u64 {
-        property(&self.log, properties::TOTAL_SST_FILES_SIZE)
+        sum_property(&self.log, properties::TOTAL_SST_FILES_SIZE)
     }
 
     /// Bytes of the state's tables and large values on disk, snapshots not counted (they share most files).
     pub fn state_disk_bytes(&self) -> u64 {
-        let generation = self.state.published().generation.clone();
-        property(generation.database(), properties::TOTAL_SST_FILES_SIZE)
-            + property(generation.database(), TOTAL_BLOB_FILE_SIZE)
+        let generation = self.state.visible().generation.clone();
+        sum_property(generation.database(), properties::TOTAL_SST_FILES_SIZE)
+            + sum_property(generation.database(), TOTAL_BLOB_FILE_SIZE)
     }
 }
 
 /// A number that RocksDB keeps, summed over the families; 0 if it does not know.
-pub(crate) fn property(database: &DB, name: &CStr) -> u64 {
+pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
     let families = [crate::keys::LOG, crate::keys::META]
         .into_iter()
         .chain(crate::keys::Family::ALL.map(crate::keys::Family::name));

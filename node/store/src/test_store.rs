@@ -15,8 +15,8 @@ use crate::view::rows::View;
 use crate::{Options, Store};
 
 /// Opens the store in `folder` with the defaults.
-pub(crate) fn open(folder: &Path) -> Store {
-    crate::open(folder, &Options::default()).expect("the folder opens")
+pub(crate) fn open(dir: &Path) -> Store {
+    crate::open(dir, &Options::default()).expect("the folder opens")
 }
 
 /// Id of entry `index` written by the leader of term 3, node 1.
@@ -49,18 +49,18 @@ pub(crate) async fn append_up_to(store: &mut Store, index: u64) {
 /// Writes `changes` as if entry `index` had caused them.
 pub(crate) fn write(store: &Store, index: u64, changes: Vec<Change>) {
     let shared = &store.stats.state;
-    let mut view = View::over(shared.published());
-    view.write(changes).expect("the state can be read");
+    let mut view = View::with_overlay(shared.visible());
+    view.stage(changes).expect("the state can be read");
     let applied = AppliedRow {
         last_applied: Some(log_id(index)),
         ..AppliedRow::default()
     };
-    shared.publish(view.commit(applied).expect("the state can be written"));
+    shared.set_visible(view.commit(applied).expect("the state can be written"));
 }
 
 /// Every row of the state.
 pub(crate) fn dump(store: &Store) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
-    let state = store.stats.state.published();
+    let state = store.stats.state.visible();
     let mut found = Vec::new();
     for family in Family::ALL {
         let mut rows = state
@@ -78,18 +78,18 @@ pub(crate) fn dump(store: &Store) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
 }
 
 /// Runs the test `name` of this crate in a process of its own that dies at `step`, with `folder` to work in.
-pub(crate) fn crash_in(name: &str, step: &str, folder: &Path) -> ExitStatus {
-    let program = std::env::current_exe().expect("the test knows its own program");
-    Command::new(program)
+pub(crate) fn run_crashing_child(name: &str, step: &str, dir: &Path) -> ExitStatus {
+    let binary = std::env::current_exe().expect("the test knows its own program");
+    Command::new(binary)
         .args(["--exact", name, "--nocapture"])
         .env("CONFMAN_STORE_CRASH_AT", step)
-        .env("CONFMAN_STORE_CHILD", folder)
+        .env("CONFMAN_STORE_CHILD", dir)
         .output()
         .expect("the test starts itself")
         .status
 }
 
 /// The folder to work in, if this is such a process.
-pub(crate) fn child_folder() -> Option<PathBuf> {
+pub(crate) fn child_dir() -> Option<PathBuf> {
     std::env::var_os("CONFMAN_STORE_CHILD").map(PathBuf::from)
 }

@@ -22,29 +22,29 @@ use confman_core::state::StateView as _;
 use rocksdb::{DB, ReadOptions, SnapshotWithThreadMode};
 use tokio::sync::watch;
 
-pub use self::audit::{AuditPosition, AuditRange, Take};
-pub use self::listing::{LiveRange, Order, Page, Room};
+pub use self::audit::{AuditPosition, AuditRange, FilterAction};
+pub use self::listing::{LiveRange, Order, Page, PageBudget};
 pub use self::requests::RequestRange;
-use self::rows::{Rows, View, below};
+use self::rows::{Rows, View, descendants};
 use crate::codec::Record;
 use crate::generation::{Generation, ReadError, decode_row};
 use crate::keys::{self, Family};
 use crate::model::NodeId;
-use crate::state::{NamespaceMap, Published, StateShared};
+use crate::state::{NamespaceMap, SharedState, VisibleState};
 
 /// Most API keys that stay in memory.
-const MOST_SHOWN_KEYS: usize = 10_000;
+const MAX_CACHED_API_KEYS: usize = 10_000;
 
 /// Reads the replicated state. Cheap to clone.
 #[derive(Clone)]
 pub struct StateReader {
-    shared: Arc<StateShared>,
+    shared: Arc<SharedState>,
 }
 
 /// Rows of one moment, of however many tables.
 pub struct SnapshotRows<'r> {
-    shared: &'r StateShared,
-    state: &'r Published,
+    shared: &'r SharedState,
+    state: &'r VisibleState,
     /// Taken with the first row: namespaces are in memory, and some readers look at no more.
     snapshot: OnceCell<SnapshotWithThreadMode<'r, DB>>,
 }
@@ -53,14 +53,15 @@ pub struct SnapshotRows<'r> {
 pub type SnapshotView<'r> = View<SnapshotRows<'r>>;
 
 /// Rows as they are now, each look-up on its own.
-struct PointRows<'r> {
-    shared: &'r StateShared,
-    state: Arc<Published>,
+struct LatestRows<'r> {
+    shared: &'r SharedState,
+    state: Arc<VisibleState>,
 }
 
-impl Rows for PointRows<'_> {
+impl Rows for LatestRows<'_> {
     fn record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
-        self.shared.sound(self.state.generation.record(family, key))
+        self.shared
+            .fault_on_corruption(self.state.generation.record(family, key))
     }
 
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
@@ -68,7 +69,7 @@ impl Rows for PointRows<'_> {
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        below(&self.state.namespaces, path)
+        descendants(&self.state.namespaces, path)
             .map(|(_, found)| Arc::clone(found))
             .collect()
     }
@@ -80,7 +81,7 @@ impl Rows for PointRows<'_> {
     fn keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         let generation = &self.state.generation;
         self.shared
-            .sound(generation.keys(family, prefix, limit, ReadOptions::default()))
+            .fault_on_corruption(generation.keys(family, prefix, limit, ReadOptions::default()))
     }
 }
 
@@ -89,7 +90,7 @@ impl Rows for SnapshotRows<'_> {
         let family = self.state.generation.family(family);
         let row = self.snapshot().get_pinned_cf(family, key).map_err(ReadError::from);
         let record = row.and_then(|row| row.map(|bytes| decode_row(key, &bytes)).transpose());
-        self.shared.sound(record)
+        self.shared.fault_on_corruption(record)
     }
 
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
@@ -97,7 +98,7 @@ impl Rows for SnapshotRows<'_> {
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        below(&self.state.namespaces, path)
+        descendants(&self.state.namespaces, path)
             .map(|(_, found)| Arc::clone(found))
             .collect()
     }
@@ -108,7 +109,7 @@ impl Rows for SnapshotRows<'_> {
 
     fn keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         self.shared
-            .sound(self.generation().keys(family, prefix, limit, self.options()))
+            .fault_on_corruption(self.generation().keys(family, prefix, limit, self.options()))
     }
 }
 
@@ -141,13 +142,13 @@ impl SnapshotView<'_> {
 }
 
 impl StateReader {
-    pub(crate) fn new(shared: Arc<StateShared>) -> Self {
+    pub(crate) fn new(shared: Arc<SharedState>) -> Self {
         Self { shared }
     }
 
     /// Position of the last applied entry that reads see.
     pub fn applied(&self) -> Option<LogPosition> {
-        self.shared.published().position()
+        self.shared.visible().position()
     }
 
     /// Follows [`Self::applied`].
@@ -157,7 +158,7 @@ impl StateReader {
 
     /// Reads several rows that agree with each other. Blocking, but only for as long as `read` takes.
     pub fn read<T>(&self, read: impl FnOnce(&SnapshotView<'_>) -> T) -> T {
-        let state = self.shared.published();
+        let state = self.shared.visible();
         let rows = SnapshotRows {
             shared: &self.shared,
             snapshot: OnceCell::new(),
@@ -166,25 +167,25 @@ impl StateReader {
         read(&View(rows))
     }
 
-    fn point(&self) -> View<PointRows<'_>> {
-        View(PointRows {
+    fn latest_view(&self) -> View<LatestRows<'_>> {
+        View(LatestRows {
             shared: &self.shared,
-            state: self.shared.published(),
+            state: self.shared.visible(),
         })
     }
 
     /// The live version of a key: from memory if it was read lately, else one look-up, two for a large value.
     pub fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Arc<Version>>, ReadError> {
-        let view = self.point();
-        let known = view.0.state.generation.live_values();
+        let view = self.latest_view();
+        let cache = view.0.state.generation.live_values();
         let row = keys::live(namespace, key);
-        let moment = match known.get(&row) {
+        let epoch = match cache.get(&row) {
             Ok(version) => return Ok(Some(version)),
-            Err(moment) => moment,
+            Err(epoch) => epoch,
         };
         let live = view.live(namespace, key)?.map(Arc::new);
         if let Some(version) = &live {
-            known.remember(row, version, moment);
+            cache.insert(row, version, epoch);
         }
         Ok(live)
     }
@@ -196,35 +197,35 @@ impl StateReader {
         key: &ConfigKey,
         number: u64,
     ) -> Result<Option<Version>, ReadError> {
-        self.point().version(namespace, key, number)
+        self.latest_view().version(namespace, key, number)
     }
 
     /// One publish request.
     pub fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {
-        self.point().request(id)
+        self.latest_view().request(id)
     }
 
     /// The API key whose text has the digest `hash`, also when it has ended: from memory if it was shown before.
     pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<Arc<ApiKeyRecord>>, ReadError> {
-        let view = self.point();
-        let shown = &view.0.state.api_keys;
-        if let Some(key) = shown.read().get(&hash) {
+        let view = self.latest_view();
+        let cache = &view.0.state.api_keys;
+        if let Some(key) = cache.read().get(&hash) {
             return Ok(Some(Arc::clone(key)));
         }
         let found = view.api_key_by_hash(hash)?.map(Arc::new);
         if let Some(key) = &found {
-            let mut shown = shown.write();
-            if shown.len() >= MOST_SHOWN_KEYS {
-                shown.pop_first();
+            let mut cache = cache.write();
+            if cache.len() >= MAX_CACHED_API_KEYS {
+                cache.pop_first();
             }
-            shown.insert(hash, Arc::clone(key));
+            cache.insert(hash, Arc::clone(key));
         }
         Ok(found)
     }
 
     /// The cluster record; none before bootstrap, and the same allocation as long as it does not change.
     pub fn cluster(&self) -> Option<Arc<ClusterRecord>> {
-        self.shared.published().cluster.clone()
+        self.shared.visible().cluster.clone()
     }
 
     /// The cluster version: what came with a later one may not be written yet.
@@ -234,21 +235,21 @@ impl StateReader {
 
     /// True if the node `id` was a member and is not any more: it never can be again.
     pub fn was_removed(&self, id: NodeId) -> bool {
-        self.shared.published().applied.removed.contains(&id)
+        self.shared.visible().applied.removed.contains(&id)
     }
 
     /// Up to which entry the member `id` had the log when the replicas were last compared; 0 if nobody looked.
-    pub fn kept_by(&self, id: NodeId) -> u64 {
-        self.shared.published().applied.kept.get(&id).copied().unwrap_or(0)
+    pub fn durable_index_of(&self, id: NodeId) -> u64 {
+        self.shared.visible().applied.kept.get(&id).copied().unwrap_or(0)
     }
 
     /// Every namespace, from memory.
     pub fn namespaces(&self) -> Arc<NamespaceMap> {
-        Arc::clone(&self.shared.published().namespaces)
+        Arc::clone(&self.shared.visible().namespaces)
     }
 
     /// One namespace, from memory.
     pub fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
-        self.shared.published().namespaces.get(path).cloned()
+        self.shared.visible().namespaces.get(path).cloned()
     }
 }

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use confman_api::problem::ProblemType;
-use confman_oidc_testing::{Mood, Server, Signer};
+use confman_oidc_testing::{Behavior, Server, Signer};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
@@ -45,7 +45,7 @@ async fn tokens_of_several_issuers_are_known_by_keys_that_rotate() {
         401,
         "the withdrawn key is forgotten"
     );
-    corp.set_mood(Mood::Away);
+    corp.set_behavior(Behavior::Disconnect);
     assert_eq!(whoami(&cluster, &by_new).await.status, 200, "known keys serve");
 }
 
@@ -53,7 +53,7 @@ async fn tokens_of_several_issuers_are_known_by_keys_that_rotate() {
 async fn a_token_that_is_not_good_is_refused_and_one_that_nobody_can_check_is_not_called_bad() {
     let (signer, stranger) = (Signer::es256("one"), Signer::es256("one"));
     let (corp, away) = (Server::start(&[&signer]).await, Server::start(&[&signer]).await);
-    away.set_mood(Mood::Away);
+    away.set_behavior(Behavior::Disconnect);
     let cluster = trusting(&[&corp, &away]).await;
     let good = corp.claims();
     let with = |name: &str, value: Value| {

@@ -7,10 +7,10 @@ use confman_core::schema::MAX_SCHEMA_BYTES;
 use confman_core::schema_text::{StoredTexts, canonical_text};
 use serde_json::{Value, json};
 
-use super::{CompiledSchema, Holding, compiled, holding, object, places, refusal};
+use super::{CompiledSchema, SchemaSet, compile, locations, object, rejection, schema_set};
 
 /// Each row: a schema that 0.1.0 refuses, a value of the key `a` that it allows, one that it does not, and the broken keyword.
-const NEW: &str = r##"
+const VERSION_TWO_CASES: &str = r##"
 {"$schema":"http://json-schema.org/draft-04/schema#","properties":{"a":{"minimum":1,"exclusiveMinimum":true}}} | 2 | 1 | exclusiveMinimum
 {"$schema":"http://json-schema.org/draft-04/schema#","id":"https://example.com/s","properties":{"a":{"$ref":"s#n"}},"definitions":{"n":{"id":"#n","type":"null"}}} | null | 1 | type
 {"$schema":"http://json-schema.org/draft-06/schema#","properties":{"a":{"items":[true],"additionalItems":false}}} | [1] | [1,2] | additionalItems
@@ -37,21 +37,24 @@ const NEW: &str = r##"
 {"properties":{"a":{"$ref":"#/$defs/r"}},"$defs":{"r":{"oneOf":[{"type":"string"},{"type":"object","properties":{"op":{"const":"and"},"of":{"items":{"$ref":"#/$defs/r"}}}},{"type":"object","properties":{"op":{"const":"or"},"of":{"items":{"$ref":"#/$defs/r"}}}}]}}} | {"op":"and","of":["x",{"op":"or","of":["y"]}]} | {"op":"and","of":[{"op":"or","of":[1]}]} | oneOf
 "##;
 
-fn keywords(holding: &Holding, value: &Value) -> Vec<String> {
-    let violations = holding.violations(&object(&json!({ "a": value })));
+fn violated_keywords(schema_set: &SchemaSet, value: &Value) -> Vec<String> {
+    let violations = schema_set.violations(&object(&json!({ "a": value })));
     violations.into_iter().map(|violation| violation.keyword).collect()
 }
 
 #[test]
-fn real_schemas_bind_from_cluster_version_two_and_judge_by_their_draft() -> Result<(), Box<dyn std::error::Error>> {
-    for row in NEW.trim().lines() {
+fn other_drafts_validate_and_need_cluster_version_two() -> Result<(), Box<dyn std::error::Error>> {
+    for row in VERSION_TWO_CASES.trim().lines() {
         let cells: Vec<_> = row.split(" | ").collect();
         let schema = CompiledSchema::compile(cells[0]).map_err(|error| format!("{row}: {error}"))?;
         assert_eq!(schema.cluster_version(), 2, "{row}");
-        let holding = Holding::new(vec![Arc::new(schema)]);
-        assert!(keywords(&holding, &serde_json::from_str(cells[1])?).is_empty(), "{row}");
+        let schema_set = SchemaSet::new(vec![Arc::new(schema)]);
+        assert!(
+            violated_keywords(&schema_set, &serde_json::from_str(cells[1])?).is_empty(),
+            "{row}"
+        );
         assert_eq!(
-            keywords(&holding, &serde_json::from_str(cells[2])?),
+            violated_keywords(&schema_set, &serde_json::from_str(cells[2])?),
             [cells[3]],
             "{row}"
         );
@@ -60,17 +63,17 @@ fn real_schemas_bind_from_cluster_version_two_and_judge_by_their_draft() -> Resu
 }
 
 #[test]
-fn what_exceeds_a_limit_of_the_release_needs_cluster_version_two() {
+fn exceeding_released_limits_needs_cluster_version_two() {
     let version = |text: &str| CompiledSchema::compile(text).expect("accepted").cluster_version();
     let chain = |links: usize| (1..links).fold(json!({}), |inner, _| json!({ "not": inner }));
-    let looks = |times: usize| json!({"allOf": vec![json!({"$ref": "#/$defs/e"}); times], "$defs": {"e": {"allOf": vec![true; 96]}}});
+    let fan_out = |times: usize| json!({"allOf": vec![json!({"$ref": "#/$defs/e"}); times], "$defs": {"e": {"allOf": vec![true; 96]}}});
     let titled = |bytes: usize| json!({ "title": "x".repeat(bytes - r#"{"title":""}"#.len()) });
     let patterns = |count: usize| json!({ "anyOf": vec![json!({"pattern": "^a"}); count] });
     let pattern = |bytes: usize| json!({ "pattern": "x".repeat(bytes) });
     let subschemas = |count: usize| json!({ "anyOf": vec![true; count - 1] });
     let limits: [(&dyn Fn(usize) -> Value, usize); 6] = [
         (&chain, 24),
-        (&looks, 99),
+        (&fan_out, 99),
         (&titled, MAX_SCHEMA_BYTES),
         (&patterns, 200),
         (&pattern, 1024),
@@ -88,7 +91,7 @@ fn what_exceeds_a_limit_of_the_release_needs_cluster_version_two() {
 }
 
 #[test]
-fn the_canonical_text_has_no_byte_order_mark_and_keeps_64_bit_bounds() {
+fn canonical_text_drops_bom_and_keeps_64_bit_bounds() {
     let text =
         "\u{feff}{\"minimum\": -9223372036854775808,\r\n \"maximum\": 18446744073709551615, \"multipleOf\": 1.0}";
     let canonical = r#"{"maximum":18446744073709551615,"minimum":-9223372036854775808,"multipleOf":1}"#;
@@ -96,7 +99,7 @@ fn the_canonical_text_has_no_byte_order_mark_and_keeps_64_bit_bounds() {
 }
 
 #[test]
-fn our_keywords_hold_or_are_refused_in_older_drafts() {
+fn confman_keywords_apply_or_fail_in_older_drafts() {
     let draft = |number: u8, key: Value| {
         json!({
             "$schema": format!("http://json-schema.org/draft-0{number}/schema#"),
@@ -107,7 +110,7 @@ fn our_keywords_hold_or_are_refused_in_older_drafts() {
     let secret = "#/definitions/group/secret";
     for number in [4, 6, 7] {
         let schema = draft(number, json!({ "$ref": secret, "x-confman-encrypted": true }));
-        let rules = compiled(&schema).expect("accepted").key_rules("a");
+        let rules = compile(&schema).expect("accepted").key_rules("a");
         assert!(rules.encrypted && rules.sensitive, "{schema}");
     }
     let choices = json!({ "x-confman-allowed-values": { "eu": "" } });
@@ -134,15 +137,15 @@ fn our_keywords_hold_or_are_refused_in_older_drafts() {
         ),
         (7, json!({ "items": [{ "$ref": secret }] }), "inside the value"),
     ] {
-        let (_, why) = refusal(&draft(number, key).to_string());
+        let (_, why) = rejection(&draft(number, key).to_string());
         assert!(why.contains(reason), "{reason}: {why}");
     }
     let pair = json!({ "$schema": "http://json-schema.org/draft-07/schema#", "dependencies": { "a": ["b"] } });
-    assert!(!holding([pair]).is_property_only());
+    assert!(!schema_set([pair]).is_property_only());
 }
 
 #[test]
-fn stored_schemas_keep_their_own_draft_and_rules_and_may_share_an_id() {
+fn stored_schemas_keep_own_draft_and_may_share_id() {
     let types = |limit: u8| {
         json!({
             "$schema": "http://json-schema.org/draft-04/schema#",
@@ -168,8 +171,8 @@ fn stored_schemas_keep_their_own_draft_and_rules_and_may_share_an_id() {
     let schema = compile("confman:/shared/types?revision=1#/definitions/port").expect("accepted");
     assert_eq!(schema.cluster_version(), 2);
     assert!(schema.key_rules("a").immutable);
-    let violations = Holding::new(vec![Arc::new(schema)]).violations(&object(&json!({ "a": 10, "b": 10 })));
-    assert_eq!(places(&violations), [("/a", "exclusiveMaximum")]);
+    let violations = SchemaSet::new(vec![Arc::new(schema)]).violations(&object(&json!({ "a": 10, "b": 10 })));
+    assert_eq!(locations(&violations), [("/a", "exclusiveMaximum")]);
 
     let unpinned = compile("confman:/shared/types").err().expect("refused");
     assert!(unpinned.to_string().contains("confman:/PATH?revision=N"), "{unpinned}");
@@ -183,7 +186,7 @@ fn stored_schemas_keep_their_own_draft_and_rules_and_may_share_an_id() {
 }
 
 #[test]
-fn an_id_in_a_stored_schema_cannot_replace_another_document() {
+fn stored_schema_id_cannot_replace_another_document() {
     const TYPES: &str = "confman:/types?revision=1";
     const OTHER: &str = "confman:/other?revision=1";
     let secret = json!({ "password": { "x-confman-sensitive": true } });
@@ -195,8 +198,8 @@ fn an_id_in_a_stored_schema_cannot_replace_another_document() {
             "$defs": secret,
             "properties": { "a": { "$ref": format!("{document}#/$defs/password") }, "b": { "$ref": OTHER } },
         });
-        let refused = CompiledSchema::compile_with(&schema.to_string(), &stored).err();
-        let refused = refused.expect("refused").to_string();
-        assert!(refused.contains("is ambiguous"), "{id}: {refused}");
+        let error = CompiledSchema::compile_with(&schema.to_string(), &stored).err();
+        let error = error.expect("refused").to_string();
+        assert!(error.contains("is ambiguous"), "{id}: {error}");
     }
 }

@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use confman_core::schema::{MAX_SCHEMA_BYTES_V2, Violation};
 use serde_json::{Map, Value, json};
 
-use super::{Holding, compiled, holding, key, object, places, refusal};
+use super::{SchemaSet, compile, key, locations, object, rejection, schema_set};
 
 fn key_schema(schema: &Value) -> Value {
     json!({ "properties": { "a": schema } })
 }
 
 /// Each definition applies the next one twice, through what `link` makes of a reference.
-fn doubling(levels: usize, link: fn(Value) -> Value) -> Value {
+fn exponential_schema(levels: usize, link: fn(Value) -> Value) -> Value {
     let reference = |level: usize| json!({ "$ref": format!("#/$defs/d{level}") });
     let mut definitions: Map<String, Value> = (0..levels)
         .map(|level| {
@@ -25,8 +25,8 @@ fn doubling(levels: usize, link: fn(Value) -> Value) -> Value {
 }
 
 /// Violations of setting the key `a` in an empty namespace.
-fn judge_new(holding: &Holding, value: &Value) -> Vec<Violation> {
-    holding.judge(&object(&json!({})), &object(&json!({ "a": value })), &key("a"))
+fn validate_new_key(schema_set: &SchemaSet, value: &Value) -> Vec<Violation> {
+    schema_set.validate_change(&object(&json!({})), &object(&json!({ "a": value })), &key("a"))
 }
 
 fn nested(levels: usize) -> Value {
@@ -34,7 +34,7 @@ fn nested(levels: usize) -> Value {
 }
 
 /// Each row: a schema, the place of the refusal (`top` for the whole), part of the reason.
-const REFUSED: &str = r##"
+const REJECTED_CASES: &str = r##"
 { | top | not valid JSON
 [] | top | must be an object, true or false
 {"type":"object","type":"string"} | top | "type" appears twice
@@ -69,18 +69,18 @@ const REFUSED: &str = r##"
 "##;
 
 #[test]
-fn every_hostile_schema_is_refused_at_its_place_with_a_reason() {
-    for row in REFUSED.trim().lines() {
+fn hostile_schemas_are_rejected_with_pointer_and_reason() {
+    for row in REJECTED_CASES.trim().lines() {
         let cells: Vec<_> = row.split(" | ").collect();
         assert_eq!(cells.len(), 3, "{row}");
-        let (at, why) = refusal(cells[0]);
+        let (at, why) = rejection(cells[0]);
         assert!(why.contains(cells[2]), "{row}: {why}");
         assert_eq!(at, cells[1].replace("top", ""), "{row}: {why}");
     }
 }
 
 #[test]
-fn what_is_too_large_too_deep_or_too_many_is_refused_with_the_limit() {
+fn schema_over_limit_is_rejected_naming_limit() {
     let patterns: Map<String, Value> = (0..501).map(|at| (format!("^k{at:03}$"), json!(true))).collect();
     let deepest = "/not".repeat(33);
     let numbered =
@@ -134,22 +134,22 @@ fn what_is_too_large_too_deep_or_too_many_is_refused_with_the_limit() {
             "more than 512 Unicode classes",
         ),
         (
-            doubling(40, |reference| reference),
+            exponential_schema(40, |reference| reference),
             "/$defs/d8",
             "more than 64 subschemas in a chain",
         ),
     ];
     for (schema, pointer, reason) in cases {
-        let (at, why) = refusal(&schema.to_string());
+        let (at, why) = rejection(&schema.to_string());
         assert!(why.contains(reason), "{reason}: {why}");
         assert_eq!(at, pointer, "{why}");
     }
 }
 
 #[test]
-fn a_schema_that_multiplies_itself_in_the_compiler_is_refused() {
+fn exponential_compilation_is_rejected() {
     let with = |keyword: &str, value: Value| {
-        let mut schema = doubling(28, |reference| reference);
+        let mut schema = exponential_schema(28, |reference| reference);
         schema["properties"]["a"][keyword] = value;
         schema
     };
@@ -169,15 +169,15 @@ fn a_schema_that_multiplies_itself_in_the_compiler_is_refused() {
         .collect();
     let scopes = json!({ "$ref": "l0", "$defs": resources });
     for schema in [with("unevaluatedProperties", json!(false)), alternatives, scopes] {
-        let (_, why) = refusal(&schema.to_string());
+        let (_, why) = rejection(&schema.to_string());
         assert!(why.contains("references multiply"), "{why}: {schema}");
     }
 }
 
 #[test]
-fn a_validation_that_multiplies_itself_is_stopped() {
+fn exponential_validation_is_aborted() {
     let ending_in = |last: Value, keyword: &str| {
-        let mut schema = doubling(18, |reference| reference);
+        let mut schema = exponential_schema(18, |reference| reference);
         schema["$defs"]["d18"] = last;
         serde_json::from_str(&schema.to_string().replace("allOf", keyword)).expect("JSON")
     };
@@ -186,94 +186,97 @@ fn a_validation_that_multiplies_itself_is_stopped() {
         // These two never look at the value.
         (ending_in(json!(true), "allOf"), json!(1)),
         (ending_in(json!(false), "anyOf"), json!(1)),
-        (doubling(28, |reference| json!({ "items": reference })), deep),
+        (exponential_schema(28, |reference| json!({ "items": reference })), deep),
     ] {
-        assert!(!holding([schema]).is_quick(&object(&json!({ "a": value }))));
+        assert!(!schema_set([schema]).is_quick(&object(&json!({ "a": value }))));
     }
-    let reading = holding([ending_in(json!({ "pattern": "a[ab]{900}c|^a" }), "allOf")]);
-    let violations = judge_new(&reading, &json!("a".repeat(1000)));
-    assert_eq!(places(&violations), [("", "too-large-for-schema")]);
+    let reading = schema_set([ending_in(json!({ "pattern": "a[ab]{900}c|^a" }), "allOf")]);
+    let violations = validate_new_key(&reading, &json!("a".repeat(1000)));
+    assert_eq!(locations(&violations), [("", "too-large-for-schema")]);
     assert_eq!(
-        judge_new(&holding([json!({ "required": ["a"] })]), &json!(1)),
+        validate_new_key(&schema_set([json!({ "required": ["a"] })]), &json!(1)),
         [],
         "the next run has its own budget"
     );
 }
 
 #[test]
-fn a_recursive_schema_that_consumes_its_value_is_accepted_and_judges_the_deepest_one() {
+fn recursive_schema_validates_deepest_value() {
     let rule = json!({ "oneOf": [
         { "type": "string" },
         { "type": "object", "properties": { "not": { "$ref": "#/$defs/rule" } }, "required": ["not"] },
         { "type": "object", "properties": { "left": { "$ref": "#/$defs/rule" }, "right": { "$ref": "#/$defs/rule" } },
           "required": ["left", "right"] },
     ] });
-    let holding = holding([json!({ "properties": { "a": { "$ref": "#/$defs/rule" } }, "$defs": { "rule": rule } })]);
+    let schema_set =
+        schema_set([json!({ "properties": { "a": { "$ref": "#/$defs/rule" } }, "$defs": { "rule": rule } })]);
     let deepest = |innermost: Value| (0..60).fold(innermost, |inner, _| json!({ "not": inner }));
-    let judge = |value: Value| judge_new(&holding, &value);
-    assert_eq!(judge(deepest(json!("leaf"))), []);
-    assert_eq!(places(&judge(deepest(json!(1)))), [("/a", "oneOf")]);
+    let validate = |value: Value| validate_new_key(&schema_set, &value);
+    assert_eq!(validate(deepest(json!("leaf"))), []);
+    assert_eq!(locations(&validate(deepest(json!(1)))), [("/a", "oneOf")]);
 }
 
 #[test]
-fn a_chain_of_a_thousand_definitions_compiles_and_judges_on_a_small_stack() -> Result<(), Box<dyn std::error::Error>> {
+fn definition_chain_validates_on_small_stack() -> Result<(), Box<dyn std::error::Error>> {
     let definition =
         |level: usize| json!({ "properties": { "x": { "$ref": format!("#/$defs/d{}", (level + 1) % 900) } } });
     let definitions: Map<String, Value> = (0..900).map(|level| (format!("d{level}"), definition(level))).collect();
     let schema = json!({ "$defs": definitions, "properties": { "a": { "$ref": "#/$defs/d0" } } });
     let worker = std::thread::Builder::new().stack_size(1024 * 1024);
-    let judged = worker.spawn(move || {
+    let validation = worker.spawn(move || {
         let value = (0..60).fold(json!(1), |inner, _| json!({ "x": inner }));
-        judge_new(&holding([schema]), &value).len()
+        validate_new_key(&schema_set([schema]), &value).len()
     })?;
-    assert_eq!(judged.join().ok(), Some(0));
+    assert_eq!(validation.join().ok(), Some(0));
     Ok(())
 }
 
 #[test]
-fn the_longest_chain_at_every_level_of_the_deepest_value_fits_a_small_stack() -> Result<(), Box<dyn std::error::Error>>
-{
+fn longest_chain_on_deepest_value_fits_small_stack() -> Result<(), Box<dyn std::error::Error>> {
     let chain = (0..12).fold(
         json!({ "properties": { "x": { "$ref": "#/$defs/chain" } } }),
         |inner, _| json!({ "allOf": [inner] }),
     );
     let schema = json!({ "properties": { "a": { "$ref": "#/$defs/chain" } }, "$defs": { "chain": chain } });
     let worker = std::thread::Builder::new().stack_size(2 * 1024 * 1024);
-    let judged = worker.spawn(move || {
+    let validation = worker.spawn(move || {
         let value = (0..60).fold(json!({ "x": { "x": true } }), |inner, _| json!({ "x": inner }));
-        judge_new(&holding([schema]), &value).len()
+        validate_new_key(&schema_set([schema]), &value).len()
     })?;
-    assert_eq!(judged.join().ok(), Some(0));
+    assert_eq!(validation.join().ok(), Some(0));
     Ok(())
 }
 
 #[test]
-fn catastrophic_expressions_are_linear() {
+fn catastrophic_regex_runs_in_linear_time() {
     let start = Instant::now();
-    let holding = holding([key_schema(&json!({ "pattern": "^(a+)+$", "format": "hostname" }))]);
+    let schema_set = schema_set([key_schema(&json!({ "pattern": "^(a+)+$", "format": "hostname" }))]);
     let value = json!(format!("{}!", "a".repeat(500_000)));
-    let violations = judge_new(&holding, &value);
-    assert_eq!(places(&violations), [("/a", "format"), ("/a", "pattern")]);
+    let violations = validate_new_key(&schema_set, &value);
+    assert_eq!(locations(&violations), [("/a", "format"), ("/a", "pattern")]);
     assert!(start.elapsed() < Duration::from_secs(5), "took {:?}", start.elapsed());
 }
 
 #[test]
-fn a_large_expression_is_not_tried_on_a_long_text_and_not_in_a_hurry_on_a_short_one() {
-    let holding = holding([key_schema(&json!({ "pattern": "a[ab]{900}c" }))]);
-    let judge = |letters: usize| {
+fn expensive_regex_is_budgeted_by_text_length() {
+    let schema_set = schema_set([key_schema(&json!({ "pattern": "a[ab]{900}c" }))]);
+    let validate = |letters: usize| {
         let after = object(&json!({ "a": "ab".repeat(letters / 2) }));
-        let violations = holding.judge(&object(&json!({})), &after, &key("a"));
-        (holding.is_quick(&after), places(&violations).remove(0).1.to_owned())
+        let violations = schema_set.validate_change(&object(&json!({})), &after, &key("a"));
+        (
+            schema_set.is_quick(&after),
+            locations(&violations).remove(0).1.to_owned(),
+        )
     };
-    assert_eq!(judge(100), (true, "pattern".to_owned()));
-    assert_eq!(judge(1_000), (false, "pattern".to_owned()));
+    assert_eq!(validate(100), (true, "pattern".to_owned()));
+    assert_eq!(validate(1_000), (false, "pattern".to_owned()));
     let start = Instant::now();
-    assert_eq!(judge(200_000), (false, "too-large-for-schema".to_owned()));
+    assert_eq!(validate(200_000), (false, "too-large-for-schema".to_owned()));
     assert!(start.elapsed() < Duration::from_secs(1), "took {:?}", start.elapsed());
 }
 
 #[test]
-fn errors_that_would_take_too_much_memory_become_one_violation_that_says_so() {
+fn oversized_errors_collapse_into_one_violation() {
     let long = "x".repeat(100_000);
     for (schema, value) in [
         (json!({ "items": { "const": long } }), json!(vec![1; 2000])),
@@ -282,23 +285,23 @@ fn errors_that_would_take_too_much_memory_become_one_violation_that_says_so() {
             json!({ &long: vec![1; 2000] }),
         ),
     ] {
-        let violations = judge_new(&holding([key_schema(&schema)]), &value);
-        assert_eq!(places(&violations), [("", "too-large-for-schema")]);
+        let violations = validate_new_key(&schema_set([key_schema(&schema)]), &value);
+        assert_eq!(locations(&violations), [("", "too-large-for-schema")]);
     }
 }
 
 #[test]
-fn alternatives_do_not_copy_a_large_value_once_for_each() {
+fn alternatives_do_not_copy_large_value() {
     let alternatives = vec![json!({ "type": "object" }); 500];
-    let holding = holding([key_schema(&json!({ "anyOf": alternatives }))]);
+    let schema_set = schema_set([key_schema(&json!({ "anyOf": alternatives }))]);
     let value = json!(vec!["x".repeat(1000); 1000]);
-    assert_eq!(places(&judge_new(&holding, &value)), [("/a", "anyOf")]);
+    assert_eq!(locations(&validate_new_key(&schema_set, &value)), [("/a", "anyOf")]);
 }
 
 #[test]
-fn a_large_enumeration_and_long_names_count_as_work() {
+fn large_enums_and_long_names_are_charged() {
     let is_quick =
-        |schema: Value, value: Value| holding([key_schema(&schema)]).is_quick(&object(&json!({ "a": value })));
+        |schema: Value, value: Value| schema_set([key_schema(&schema)]).is_quick(&object(&json!({ "a": value })));
     let wide = json!({ "items": { "enum": (0..1000).map(|number| json!([number])).collect::<Vec<_>>() } });
     assert!(is_quick(wide.clone(), json!(vec![[0]; 1000])));
     assert!(!is_quick(wide, json!(vec![[999]; 1000])));
@@ -308,23 +311,23 @@ fn a_large_enumeration_and_long_names_count_as_work() {
 }
 
 #[test]
-fn what_only_names_the_schema_is_harmless() {
+fn schema_id_and_anchors_are_accepted() {
     let schema = json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "$id": "https://example.com/payments.json",
         "properties": { "a": { "$ref": "#/$defs/a%20b" }, "c": { "$ref": "#named" } },
         "$defs": { "a b": { "type": "string" }, "d/~": { "$anchor": "named", "type": "number" } },
     });
-    let holding = holding([schema]);
-    let violations = holding.violations(&object(&json!({ "a": 1, "c": "x" })));
-    assert_eq!(places(&violations), [("/a", "type"), ("/c", "type")]);
+    let schema_set = schema_set([schema]);
+    let violations = schema_set.violations(&object(&json!({ "a": 1, "c": "x" })));
+    assert_eq!(locations(&violations), [("/a", "type"), ("/c", "type")]);
 }
 
 #[test]
-fn a_schema_that_is_true_or_false_is_one() {
-    assert!(compiled(&json!(true)).is_ok());
+fn boolean_schemas_are_accepted() {
+    assert!(compile(&json!(true)).is_ok());
     assert_eq!(
-        places(&holding([json!(false)]).violations(&object(&json!({})))),
+        locations(&schema_set([json!(false)]).violations(&object(&json!({})))),
         [("", "false")]
     );
 }

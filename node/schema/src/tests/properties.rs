@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use serde_json::{Map, Value, json};
 
 use super::super::findings::{self, Findings};
-use super::{Holding, NamespaceObject, compiled, holding, key, object};
+use super::{NamespaceObject, SchemaSet, compile, key, object, schema_set};
 
 /// Schemas without rules of transitions (immutable, deprecated), which look at the change and not at the state.
 fn schemas() -> Vec<Value> {
@@ -41,11 +41,11 @@ fn objects() -> impl Strategy<Value = Map<String, Value>> {
     prop::collection::btree_map("[abcd]", values(), 0..4).prop_map(|members| members.into_iter().collect())
 }
 
-fn identities(holding: &Holding, schema: &Value, object: &NamespaceObject) -> BTreeSet<String> {
-    let schema = compiled(schema).expect("accepted");
-    match findings::find(&schema, object, &|key| holding.key_rules(key)) {
+fn identities(schema_set: &SchemaSet, schema: &Value, object: &NamespaceObject) -> BTreeSet<String> {
+    let schema = compile(schema).expect("accepted");
+    match findings::validate(&schema, object, &|key| schema_set.key_rules(key)) {
         Findings::None => BTreeSet::new(),
-        Findings::Unlisted(violation) => BTreeSet::from([violation.message]),
+        Findings::BudgetExceeded(violation) => BTreeSet::from([violation.message]),
         Findings::Listed(found) => found.into_iter().map(|finding| finding.identity.to_string()).collect(),
     }
 }
@@ -54,29 +54,29 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(256) })]
 
     #[test]
-    fn nothing_is_judged_new_exactly_if_all_violations_were_there_before(
+    fn change_is_valid_iff_no_violation_is_new(
         before in objects(),
         name in "[abcd]",
         value in prop::option::of(values()),
         schema in prop::sample::select(schemas()),
     ) {
-        let holding = holding([schema.clone()]);
+        let schema_set = schema_set([schema.clone()]);
         let mut changed = before.clone();
         match &value {
             Some(value) => changed.insert(name.clone(), value.clone()),
             None => changed.remove(&name),
         };
         let (before, after) = (object(&Value::Object(before)), object(&Value::Object(changed)));
-        let judged = holding.judge(&before, &after, &key(&name));
-        let (old, new) = (identities(&holding, &schema, &before), identities(&holding, &schema, &after));
-        prop_assert_eq!(judged.is_empty(), new.is_subset(&old), "{:?}", judged);
-        let left = holding.violations(&after);
-        prop_assert!(judged.iter().all(|violation| left.contains(violation)), "only violations of the new state");
+        let validation = schema_set.validate_change(&before, &after, &key(&name));
+        let (old, new) = (identities(&schema_set, &schema, &before), identities(&schema_set, &schema, &after));
+        prop_assert_eq!(validation.is_empty(), new.is_subset(&old), "{:?}", validation);
+        let left = schema_set.violations(&after);
+        prop_assert!(validation.iter().all(|violation| left.contains(violation)), "only violations of the new state");
         prop_assert_eq!(left.is_empty(), new.is_empty());
     }
 
     #[test]
-    fn a_schema_that_judges_keys_alone_says_the_same_of_one_key_as_of_all(
+    fn property_only_result_ignores_other_keys(
         before in objects(),
         name in "[abcd]",
         value in prop::option::of(values()),
@@ -86,19 +86,19 @@ proptest! {
             json!({ "propertyNames": { "enum": ["a", "b"] }, "allOf": [{ "properties": { "c": { "items": { "type": "null" } } } }] }),
         ]),
     ) {
-        let holding = holding([schema]);
-        prop_assert!(holding.is_property_only());
+        let schema_set = schema_set([schema]);
+        prop_assert!(schema_set.is_property_only());
         let alone: Map<String, Value> = before.iter().filter(|(key, _)| **key == name).map(|(key, value)| (key.clone(), value.clone())).collect();
-        let judge = |before: &Map<String, Value>| {
+        let validate = |before: &Map<String, Value>| {
             let before = object(&Value::Object(before.clone()));
-            let after = before.after(&key(&name), value.as_ref().map(super::held));
-            holding.judge(&before, &after, &key(&name))
+            let after = before.with_change(&key(&name), value.as_ref().map(super::schema_value));
+            schema_set.validate_change(&before, &after, &key(&name))
         };
-        prop_assert_eq!(judge(&before), judge(&alone));
+        prop_assert_eq!(validate(&before), validate(&alone));
     }
 
     #[test]
-    fn what_is_allowed_from_anything_is_allowed_from_every_value(
+    fn valid_for_any_previous_implies_valid_change(
         before in prop::option::of(values()),
         value in prop::option::of(values()),
         (schema, is_free) in prop::sample::select(vec![
@@ -108,12 +108,12 @@ proptest! {
             (json!({ "properties": { "a": { "x-confman-secret-ref": true } } }), false),
         ]),
     ) {
-        let (holding, key) = (holding([schema]), key("a"));
-        let of = |value: &Option<Value>| NamespaceObject::default().after(&key, value.as_ref().map(super::held));
+        let (holding, key) = (schema_set([schema]), key("a"));
+        let of = |value: &Option<Value>| NamespaceObject::default().with_change(&key, value.as_ref().map(super::schema_value));
         let after = of(&value);
-        let judged = holding.judge(&of(&before), &after, &key);
-        if holding.allows_from_anything(&after, &key) {
-            prop_assert_eq!(judged, vec![]);
+        let validation = holding.validate_change(&of(&before), &after, &key);
+        if holding.is_valid_for_any_previous(&after, &key) {
+            prop_assert_eq!(validation, vec![]);
         } else {
             let is_wrong = !holding.violations(&after).is_empty();
             prop_assert!(is_wrong || !is_free, "nothing speaks against {value:?}");

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use super::super::budget::Budget;
-use super::super::metered::Part;
+use super::super::metered::MeteredNode;
 use super::{CompiledSchema, SchemaError};
 
-fn public(path: &str) -> PathBuf {
+fn public_path(path: &str) -> PathBuf {
     Path::new(&std::env::var_os("CONFMAN_PUBLIC_SCHEMAS").expect("CONFMAN_PUBLIC_SCHEMAS is set")).join(path)
 }
 
@@ -27,23 +27,25 @@ fn json_files(directory: &Path) -> impl Iterator<Item = PathBuf> {
     entries(directory).into_iter().filter(is_json)
 }
 
-fn text(path: &Path) -> String {
+fn read_text(path: &Path) -> String {
     fs::read_to_string(path).expect("a text file")
 }
 
 /// As `PUT /schemas` does it.
-fn store(text: &str) -> Result<CompiledSchema, SchemaError> {
+fn compile_canonical(text: &str) -> Result<CompiledSchema, SchemaError> {
     let canonical = confman_core::schema_text::canonical_text(text);
     CompiledSchema::compile(canonical.as_deref().unwrap_or(text))
 }
 
 fn allows(schema: &CompiledSchema, value: &Value) -> Option<bool> {
-    Budget::Full.run(|| schema.validator().is_valid(Part::root(value))).ok()
+    Budget::Full
+        .run(|| schema.validator().is_valid(MeteredNode::root(value)))
+        .ok()
 }
 
 #[test]
 #[ignore = "needs public input"]
-fn the_test_suite_passes_but_for_remote_references_and_formats() {
+fn official_suite_passes_except_remote_refs_and_formats() {
     for (draft, uri) in [
         ("draft4", "http://json-schema.org/draft-04/schema#"),
         ("draft6", "http://json-schema.org/draft-06/schema#"),
@@ -52,14 +54,14 @@ fn the_test_suite_passes_but_for_remote_references_and_formats() {
         ("draft2020-12", "https://json-schema.org/draft/2020-12/schema"),
     ] {
         let (mut passed, mut remote, mut formats, mut failed) = (0, 0, 0, Vec::new());
-        for file in json_files(&public("suite/tests").join(draft)) {
-            for mut group in serde_json::from_str::<Vec<Value>>(&text(&file)).expect("groups of tests") {
+        for file in json_files(&public_path("suite/tests").join(draft)) {
+            for mut group in serde_json::from_str::<Vec<Value>>(&read_text(&file)).expect("groups of tests") {
                 // The suite gives the draft by the directory.
                 if let Some(members) = group["schema"].as_object_mut() {
                     members.entry("$schema").or_insert(uri.into());
                 }
                 let source = group["schema"].to_string();
-                let schema = store(&source);
+                let schema = compile_canonical(&source);
                 for test in group["tests"].as_array().expect("tests") {
                     match &schema {
                         Ok(schema) if allows(schema, &test["data"]) == test["valid"].as_bool() => passed += 1,
@@ -81,19 +83,20 @@ fn is_remote(error: &SchemaError) -> bool {
 
 #[test]
 #[ignore = "needs public input"]
-fn most_of_schema_store_binds() {
+fn most_schema_store_schemas_compile() {
     let (mut all, mut bound, mut samples, mut agreed) = (0, 0, 0, 0);
-    for file in json_files(&public("store/src/schemas/json")) {
+    for file in json_files(&public_path("store/src/schemas/json")) {
         all += 1;
         let name = file.file_stem().expect("a name");
-        let Ok(schema) = store(&text(&file)).inspect_err(|error| eprintln!("refused {}: {error}", name.display()))
+        let Ok(schema) =
+            compile_canonical(&read_text(&file)).inspect_err(|error| eprintln!("refused {}: {error}", name.display()))
         else {
             continue;
         };
         bound += 1;
         for (directory, is_valid) in [("store/src/test", true), ("store/src/negative_test", false)] {
-            for sample in json_files(&public(directory).join(name)) {
-                let Ok(value) = serde_json::from_str(&text(&sample)) else {
+            for sample in json_files(&public_path(directory).join(name)) {
+                let Ok(value) = serde_json::from_str(&read_text(&sample)) else {
                     continue;
                 };
                 samples += 1;
@@ -110,12 +113,12 @@ fn most_of_schema_store_binds() {
 
 #[test]
 #[ignore = "needs public input"]
-fn every_helm_schema_binds() {
-    let (mut open, mut bound) = (vec![public("helm")], 0);
-    while let Some(path) = open.pop() {
-        open.extend(entries(&path));
+fn all_helm_schemas_compile() {
+    let (mut pending, mut bound) = (vec![public_path("helm")], 0);
+    while let Some(path) = pending.pop() {
+        pending.extend(entries(&path));
         if path.ends_with("values.schema.json") {
-            let schema = CompiledSchema::compile(&text(&path));
+            let schema = CompiledSchema::compile(&read_text(&path));
             assert_eq!(schema.as_ref().err(), None, "{}", path.display());
             bound += 1;
         }

@@ -8,55 +8,55 @@ use std::sync::Arc;
 use confman_core::digest::Digest;
 use serde_json::{Map, Value, json};
 
-use super::{CompiledSchema, Holding, held, key, object};
+use super::{CompiledSchema, SchemaSet, key, object, schema_value};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 
 /// Numbers that depend on the seed alone, whatever the version of any library.
-pub(crate) struct Dice(pub(crate) u64);
+pub(crate) struct Generator(pub(crate) u64);
 
-impl Dice {
-    fn roll(&mut self, sides: usize) -> usize {
+impl Generator {
+    fn next_below(&mut self, bound: usize) -> usize {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1_442_695_040_888_963_407);
-        usize::try_from(self.0 >> 40).expect("24 bits") % sides
+        usize::try_from(self.0 >> 40).expect("24 bits") % bound
     }
 
     fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
-        choices[self.roll(choices.len())]
+        choices[self.next_below(choices.len())]
     }
 
     fn members(&mut self, mut member: impl FnMut(&mut Self) -> Value) -> Value {
-        let count = 1 + self.roll(3);
+        let count = 1 + self.next_below(3);
         (0..count).map(|_| (self.pick(&NAMES), member(self))).collect()
     }
 
     fn value(&mut self, depth: usize) -> Value {
-        match self.roll(if depth == 0 { 4 } else { 7 }) {
-            0 => [json!(null), json!(true), json!(1.5)][self.roll(3)].clone(),
-            1 => json!(self.roll(4)),
+        match self.next_below(if depth == 0 { 4 } else { 7 }) {
+            0 => [json!(null), json!(true), json!(1.5)][self.next_below(3)].clone(),
+            1 => json!(self.next_below(4)),
             2 | 3 => json!(self.pick(&["", "a", "ab", "10.0.0.1"])),
-            4 => (0..self.roll(4)).map(|_| self.value(depth - 1)).collect(),
-            _ => self.members(|dice| dice.value(depth - 1)),
+            4 => (0..self.next_below(4)).map(|_| self.value(depth - 1)).collect(),
+            _ => self.members(|generator| generator.value(depth - 1)),
         }
     }
 
     fn subschema(&mut self, depth: usize) -> Value {
-        if self.roll(8) == 0 {
-            return json!(self.roll(2) == 0);
+        if self.next_below(8) == 0 {
+            return json!(self.next_below(2) == 0);
         }
-        Value::Object((0..=self.roll(3)).map(|_| self.keyword(depth)).collect())
+        Value::Object((0..=self.next_below(3)).map(|_| self.keyword(depth)).collect())
     }
 
     fn keyword(&mut self, depth: usize) -> (String, Value) {
-        let below = |dice: &mut Self| dice.subschema(depth - 1);
-        let (keywords, value) = match self.roll(if depth == 0 { 10 } else { 20 }) {
+        let below = |generator: &mut Self| generator.subschema(depth - 1);
+        let (keywords, value) = match self.next_below(if depth == 0 { 10 } else { 20 }) {
             0 => ("type", json!(self.pick(&["object", "array", "string", "integer"]))),
             1 => (
                 "minimum maximum minLength maxItems minProperties minContains",
-                json!(self.roll(3)),
+                json!(self.next_below(3)),
             ),
             2 => ("enum", json!([self.value(1), "a"])),
             3 => ("const default", self.value(1)),
@@ -70,13 +70,13 @@ impl Dice {
                 "$ref $ref $dynamicRef",
                 json!(self.pick(&["#/$defs/x", "#/$defs/x", "#y", "#y", "#"])),
             ),
-            8 if self.roll(4) == 0 => ("x-confman-sensitive x-confman-immutable", json!(true)),
+            8 if self.next_below(4) == 0 => ("x-confman-sensitive x-confman-immutable", json!(true)),
             8 => ("x-confman-allowed-values", json!({"a": "first", "1": "one"})),
-            9 if self.roll(2) == 0 => ("uniqueItems", json!(true)),
+            9 if self.next_below(2) == 0 => ("uniqueItems", json!(true)),
             9 => ("dependentRequired dependentRequired dependencies", json!({"a": ["b"]})),
             10..=12 => (
                 "allOf anyOf oneOf prefixItems",
-                (0..=self.roll(3)).map(|_| below(self)).collect(),
+                (0..=self.next_below(3)).map(|_| below(self)).collect(),
             ),
             13..=15 => (
                 "properties properties patternProperties dependentSchemas",
@@ -93,8 +93,11 @@ impl Dice {
     }
 
     pub(crate) fn schema(&mut self) -> Value {
-        let mut root: Map<_, _> = (0..self.roll(3)).map(|_| self.keyword(2)).collect();
-        root.insert("properties".to_owned(), self.members(|dice| dice.subschema(2)));
+        let mut root: Map<_, _> = (0..self.next_below(3)).map(|_| self.keyword(2)).collect();
+        root.insert(
+            "properties".to_owned(),
+            self.members(|generator| generator.subschema(2)),
+        );
         let y: Value = [self.keyword(1), ("$anchor".to_owned(), json!("y"))]
             .into_iter()
             .collect();
@@ -104,38 +107,47 @@ impl Dice {
 }
 
 /// Everything that the schema of `seed` says of some namespaces and changes; none if it needs cluster version 2 or is refused.
-pub(crate) fn verdicts(seed: u64) -> Option<String> {
-    let mut dice = Dice(seed);
-    let schema = CompiledSchema::compile(&dice.schema().to_string()).ok();
+pub(crate) fn validation_results(seed: u64) -> Option<String> {
+    let mut generator = Generator(seed);
+    let schema = CompiledSchema::compile(&generator.schema().to_string()).ok();
     let schema = schema.filter(|schema| schema.cluster_version() == 1)?;
-    let holding = Holding::new(vec![Arc::new(schema)]);
-    let mut said = String::new();
+    let schema_set = SchemaSet::new(vec![Arc::new(schema)]);
+    let mut output = String::new();
     for _ in 0..6 {
-        let before = object(&dice.members(|dice| dice.value(2)));
-        let changed = key(dice.pick(&NAMES));
-        let after = before.after(&changed, (dice.roll(5) > 0).then(|| held(&dice.value(2))));
-        let rules = holding.key_rules(changed.as_str());
-        let verdict = json!([
+        let before = object(&generator.members(|generator| generator.value(2)));
+        let changed = key(generator.pick(&NAMES));
+        let after = before.with_change(
+            &changed,
+            (generator.next_below(5) > 0).then(|| schema_value(&generator.value(2))),
+        );
+        let rules = schema_set.key_rules(changed.as_str());
+        let result = json!([
             rules,
-            holding.violations(&before),
-            holding.judge(&before, &after, &changed)
+            schema_set.violations(&before),
+            schema_set.validate_change(&before, &after, &changed)
         ]);
-        writeln!(said, "{verdict}").expect("a string takes it");
+        writeln!(output, "{result}").expect("a string takes it");
     }
-    Some(said)
+    Some(output)
 }
 
-pub(crate) fn line(seed: u64) -> String {
-    verdicts(seed).map_or("refused".to_owned(), |said| {
-        Digest::of(said.as_bytes()).to_string()[7..19].to_owned()
+pub(crate) fn golden_line(seed: u64) -> String {
+    validation_results(seed).map_or("refused".to_owned(), |output| {
+        Digest::of(output.as_bytes()).to_string()[7..19].to_owned()
     })
 }
 
 #[test]
-fn schemas_of_the_release_keep_their_verdicts_and_others_need_cluster_version_two() {
+fn version_one_schemas_match_released_results() {
     let recorded: Vec<_> = include_str!("released.txt").lines().collect();
     assert_eq!(recorded.len(), 300);
     for (seed, recorded) in (0..).zip(recorded) {
-        assert_eq!(line(seed), recorded, "{}\n{:?}", Dice(seed).schema(), verdicts(seed));
+        assert_eq!(
+            golden_line(seed),
+            recorded,
+            "{}\n{:?}",
+            Generator(seed).schema(),
+            validation_results(seed)
+        );
     }
 }

@@ -3,10 +3,10 @@
 use confman_core::schema::KeyRules;
 use serde_json::{Value, json};
 
-use super::{compiled, holding, refusal};
+use super::{compile, rejection, schema_set};
 
-fn refused(schema: &Value) -> (String, String) {
-    refusal(&schema.to_string())
+fn rejection_of(schema: &Value) -> (String, String) {
+    rejection(&schema.to_string())
 }
 
 fn sensitive() -> KeyRules {
@@ -17,9 +17,9 @@ fn sensitive() -> KeyRules {
 }
 
 #[test]
-fn a_misspelt_keyword_is_refused_wherever_it_stands() {
+fn misspelt_keyword_is_rejected_at_any_location() {
     let misspelt = json!({ "x-confman-sensitiv": true });
-    let below = [
+    let cases = [
         ("/properties/a", json!({ "properties": { "a": misspelt } })),
         ("/$defs/unused", json!({ "$defs": { "unused": misspelt } })),
         (
@@ -29,9 +29,9 @@ fn a_misspelt_keyword_is_refused_wherever_it_stands() {
         ("/anyOf/0/not", json!({ "anyOf": [{ "not": misspelt }] })),
         ("", misspelt.clone()),
     ];
-    for (place, schema) in below {
-        let (at, why) = refused(&schema);
-        assert_eq!(at, format!("{place}/x-confman-sensitiv"), "{schema}");
+    for (pointer, schema) in cases {
+        let (at, why) = rejection_of(&schema);
+        assert_eq!(at, format!("{pointer}/x-confman-sensitiv"), "{schema}");
         assert!(
             why.contains("the supported keywords are x-confman-allowed-values"),
             "{why}"
@@ -44,31 +44,31 @@ fn a_misspelt_keyword_is_refused_wherever_it_stands() {
         "x-confman-",
         "x-confmann-sensitive",
     ] {
-        let (at, why) = refused(&json!({ "properties": { "a": { name: true } } }));
+        let (at, why) = rejection_of(&json!({ "properties": { "a": { name: true } } }));
         assert_eq!(at, format!("/properties/a/{name}"));
         assert!(why.contains("unknown keyword"), "{why}");
     }
-    let (at, _) = refused(&json!({ "x-confman-a/b~c": true }));
+    let (at, _) = rejection_of(&json!({ "x-confman-a/b~c": true }));
     assert_eq!(at, "/x-confman-a~1b~0c", "a place is a JSON pointer");
 }
 
 #[test]
-fn a_keyword_below_an_unknown_one_would_be_ignored_and_is_refused() {
-    let (at, why) = refused(&json!({ "propertes": { "a": { "x-confman-sensitive": true } } }));
+fn confman_keyword_under_unknown_keyword_is_rejected() {
+    let (at, why) = rejection_of(&json!({ "propertes": { "a": { "x-confman-sensitive": true } } }));
     assert_eq!(at, "/propertes/a");
     assert!(why.contains("it would be ignored"), "{why}");
-    let (_, why) = refused(&json!({ "x-ui": [{ "deep": { "x-confman-immutable": true } }] }));
+    let (_, why) = rejection_of(&json!({ "x-ui": [{ "deep": { "x-confman-immutable": true } }] }));
     assert!(why.contains("it would be ignored"), "{why}");
 }
 
 #[test]
-fn data_and_names_may_look_like_keywords() {
+fn keyword_names_in_data_are_accepted() {
     let schema = json!({ "properties": { "x-confman-sensitive": { "const": { "x-confman-what": 1 } } }, "x-ui": { "order": 1 } });
-    assert_eq!(refused(&schema).1, "accepted");
+    assert_eq!(rejection_of(&schema).1, "accepted");
 }
 
 #[test]
-fn each_keyword_has_one_shape() {
+fn keyword_with_invalid_value_is_rejected() {
     let many: serde_json::Map<String, Value> = (0..501).map(|at| (at.to_string(), json!(""))).collect();
     let cases = [
         ("x-confman-encrypted", json!("true"), "true or false"),
@@ -99,15 +99,15 @@ fn each_keyword_has_one_shape() {
             "an object of 1 to 500 values",
         ),
     ];
-    for (keyword, value, wanted) in cases {
-        let (at, why) = refused(&json!({ "properties": { "a": { keyword: value } } }));
+    for (keyword, value, expected) in cases {
+        let (at, why) = rejection_of(&json!({ "properties": { "a": { keyword: value } } }));
         assert_eq!(at, format!("/properties/a/{keyword}"));
-        assert!(why.starts_with(keyword) && why.contains(wanted), "{keyword}: {why}");
+        assert!(why.starts_with(keyword) && why.contains(expected), "{keyword}: {why}");
     }
 }
 
 #[test]
-fn a_keyword_that_governs_a_key_stands_at_the_key_and_holds_always() {
+fn key_rule_must_be_unconditional_and_on_key() {
     let mark = json!({ "x-confman-sensitive": true });
     let cases = [
         (mark.clone(), "is at the schema's root"),
@@ -144,28 +144,28 @@ fn a_keyword_that_governs_a_key_stands_at_the_key_and_holds_always() {
         ),
     ];
     for (schema, reason) in cases {
-        let (at, why) = refused(&schema);
+        let (at, why) = rejection_of(&schema);
         assert!(at.ends_with("/x-confman-sensitive"), "{schema}: {at}");
         assert!(why.contains(reason), "{schema}: {why}");
     }
 }
 
 #[test]
-fn allowed_values_may_stand_at_any_value() {
+fn allowed_values_are_accepted_at_any_depth() {
     let choices = json!({ "x-confman-allowed-values": { "eu": "Frankfurt" } });
     for schema in [
         json!({ "properties": { "a": { "items": choices } } }),
         json!({ "properties": { "a": { "anyOf": [choices, { "type": "number" }] } } }),
         json!({ "if": { "properties": { "a": choices } }, "then": true }),
     ] {
-        assert_eq!(refused(&schema).1, "accepted", "{schema}");
+        assert_eq!(rejection_of(&schema).1, "accepted", "{schema}");
     }
-    let (_, why) = refused(&json!({ "x-confman-allowed-values": { "eu": "Frankfurt" } }));
+    let (_, why) = rejection_of(&json!({ "x-confman-allowed-values": { "eu": "Frankfurt" } }));
     assert!(why.contains("is at the schema's root"), "{why}");
 }
 
 #[test]
-fn the_rules_of_a_key_come_from_everything_that_surely_applies_to_it() {
+fn key_rules_combine_all_unconditional_subschemas() {
     let schema = json!({
         "$ref": "#/$defs/base",
         "properties": { "named": { "$ref": "#/$defs/secret", "x-confman-rotation-days": 90 } },
@@ -180,7 +180,7 @@ fn the_rules_of_a_key_come_from_everything_that_surely_applies_to_it() {
             "ref": { "$anchor": "ref", "x-confman-secret-ref": true },
         },
     });
-    let schema = compiled(&schema).expect("accepted");
+    let schema = compile(&schema).expect("accepted");
     let named = KeyRules {
         encrypted: true,
         secret_ref: true,
@@ -204,8 +204,8 @@ fn the_rules_of_a_key_come_from_everything_that_surely_applies_to_it() {
 }
 
 #[test]
-fn rules_of_inherited_schemas_add_up() {
-    let schemas = holding([
+fn rules_of_inherited_schemas_are_combined() {
+    let schemas = schema_set([
         json!({ "properties": { "a": { "x-confman-sensitive": true, "x-confman-rotation-days": 10 } } }),
         json!({ "properties": { "a": { "x-confman-sensitive": false, "x-confman-rotation-days": 20 } } }),
     ]);
@@ -220,20 +220,20 @@ fn rules_of_inherited_schemas_add_up() {
 }
 
 #[test]
-fn a_schema_with_a_keyword_that_joins_keys_cannot_judge_one_key_alone() {
-    let alone = [
+fn cross_key_keywords_disable_property_only() {
+    let per_key = [
         json!(true),
         json!({ "type": "object", "title": "t", "properties": { "a": { "required": ["x"] } } }),
         json!({ "additionalProperties": false, "patternProperties": { "^a": true }, "propertyNames": { "maxLength": 9 } }),
         json!({ "$ref": "#/$defs/d", "$defs": { "d": { "allOf": [{ "properties": {} }] }, "unused": { "required": ["a"] } } }),
     ];
-    for schema in alone {
+    for schema in per_key {
         assert!(
-            compiled(&schema).is_ok_and(|compiled| compiled.is_property_only()),
+            compile(&schema).is_ok_and(|compiled| compiled.is_property_only()),
             "{schema}"
         );
     }
-    let together = [
+    let cross_key = [
         json!({ "required": ["a"] }),
         json!({ "minProperties": 1 }),
         json!({ "maxProperties": 1 }),
@@ -248,12 +248,12 @@ fn a_schema_with_a_keyword_that_joins_keys_cannot_judge_one_key_alone() {
         json!({ "unevaluatedProperties": false }),
         json!({ "allOf": [{ "$ref": "#/$defs/d" }], "$defs": { "d": { "required": ["a"] } } }),
     ];
-    for schema in together {
+    for schema in cross_key {
         assert!(
-            compiled(&schema).is_ok_and(|compiled| !compiled.is_property_only()),
+            compile(&schema).is_ok_and(|compiled| !compiled.is_property_only()),
             "{schema}"
         );
     }
-    assert!(!holding([json!({ "required": ["a"] }), json!({})]).is_property_only());
-    assert!(holding([]).is_property_only());
+    assert!(!schema_set([json!({ "required": ["a"] }), json!({})]).is_property_only());
+    assert!(schema_set([]).is_property_only());
 }

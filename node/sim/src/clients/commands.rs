@@ -19,7 +19,7 @@ use confman_core::value::ConfigValue;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
-use crate::model::Place;
+use crate::model::KeyPath;
 
 /// Who asks for publications.
 const AUTHOR: &str = "ada";
@@ -34,13 +34,13 @@ const UNREVIEWED: Workflow = Workflow {
     require_approval: false,
     ..Workflow::REVIEWED
 };
-const BY_TWO: Workflow = Workflow {
+const TWO_APPROVERS: Workflow = Workflow {
     min_approvers: 2,
     ..Workflow::REVIEWED
 };
 
 /// What makes a cluster and its two namespaces: one that is written directly, one where two people approve.
-pub(crate) fn setup() -> Vec<Command> {
+pub(crate) fn setup_commands() -> Vec<Command> {
     let initialise = Command::InitialiseCluster(InitialiseCluster {
         cluster_id: ClusterId::parse("11111111-1111-4111-8111-111111111111").expect("a cluster id"),
         kubernetes_namespace: "confman".to_owned(),
@@ -53,7 +53,11 @@ pub(crate) fn setup() -> Vec<Command> {
         delegations: Delegations::default(),
         initial_version: None,
     });
-    vec![initialise, namespace(DIRECT, UNREVIEWED), namespace(REVIEWED, BY_TWO)]
+    vec![
+        initialise,
+        namespace(DIRECT, UNREVIEWED),
+        namespace(REVIEWED, TWO_APPROVERS),
+    ]
 }
 
 fn namespace(at: &str, workflow: Workflow) -> Command {
@@ -78,7 +82,7 @@ fn path(text: &str) -> NamespacePath {
     NamespacePath::parse(text).expect("the paths of the simulation are paths")
 }
 
-fn place(namespace: &str, random: &mut SmallRng) -> Place {
+fn random_key(namespace: &str, random: &mut SmallRng) -> KeyPath {
     let key = KEYS[random.random_range(0..KEYS.len())];
     (
         path(namespace),
@@ -86,34 +90,34 @@ fn place(namespace: &str, random: &mut SmallRng) -> Place {
     )
 }
 
-fn value_of(text: &str) -> ConfigValue {
+fn text_value(text: &str) -> ConfigValue {
     ConfigValue::from_text(text).expect("the values of the simulation are small")
 }
 
 /// A key that is written directly.
-pub(super) fn direct_place(random: &mut SmallRng) -> Place {
-    place(DIRECT, random)
+pub(super) fn random_direct_key(random: &mut SmallRng) -> KeyPath {
+    random_key(DIRECT, random)
 }
 
 /// A key that is written by publish requests.
-pub(super) fn reviewed_place(random: &mut SmallRng) -> Place {
-    place(REVIEWED, random)
+pub(super) fn random_reviewed_key(random: &mut SmallRng) -> KeyPath {
+    random_key(REVIEWED, random)
 }
 
 /// A direct write.
-pub(super) fn put((namespace, key): Place, value: &str) -> Command {
+pub(super) fn put((namespace, key): KeyPath, value: &str) -> Command {
     Command::PutEntry(PutEntry {
         actor: actor(AUTHOR),
         namespace,
         key,
-        value: value_of(value),
+        value: text_value(value),
         expected: Precondition::Any,
         verdict: None,
     })
 }
 
 /// A direct deletion.
-pub(super) fn delete((namespace, key): Place) -> Command {
+pub(super) fn delete((namespace, key): KeyPath) -> Command {
     Command::DeleteEntry(DeleteEntry {
         actor: actor(AUTHOR),
         namespace,
@@ -124,14 +128,14 @@ pub(super) fn delete((namespace, key): Place) -> Command {
 }
 
 /// A request for a publication.
-pub(super) fn open((namespace, key): Place, value: &str) -> Command {
+pub(super) fn open_request((namespace, key): KeyPath, value: &str) -> Command {
     Command::OpenRequest(OpenRequest {
         actor: actor(AUTHOR),
         spec: RequestSpec {
             namespace_ref: namespace.to_string(),
             key,
             operation: Operation::Put,
-            value: Some(value_of(value)),
+            value: Some(text_value(value)),
             expected_version: None,
             reason: None,
             on_behalf_of: BTreeSet::new(),
@@ -148,7 +152,7 @@ pub(super) fn open((namespace, key): Place, value: &str) -> Command {
 }
 
 /// An approval by `reviewer`, who saw `digest`.
-pub(super) fn review(reviewer: &str, request: &PublishRequest, digest: Digest) -> Command {
+pub(super) fn approve(reviewer: &str, request: &PublishRequest, digest: Digest) -> Command {
     Command::ApproveRequest(ReviewRequest {
         request_id: request.id.clone(),
         review: Review::Authenticated(AuthenticatedReview {
@@ -161,11 +165,11 @@ pub(super) fn review(reviewer: &str, request: &PublishRequest, digest: Digest) -
 }
 
 /// What tells a repeat of this call; reviews carry none, since they may be repeated anyway.
-pub(super) fn call_of(command: &Command, client: u64, call: u64) -> Option<Idempotency> {
+pub(super) fn idempotency_for(command: &Command, client: u64, sequence: u64) -> Option<Idempotency> {
     if matches!(command, Command::ApproveRequest(_) | Command::InitialiseCluster(_)) {
         return None;
     }
-    let key = IdempotencyKey::parse(&format!("{client}-{call}")).expect("visible ASCII");
+    let key = IdempotencyKey::parse(&format!("{client}-{sequence}")).expect("visible ASCII");
     Some(Idempotency {
         key: key_digest(&Principal::user(AUTHOR), &key),
         fingerprint: Digest::of(format!("{command:?}").as_bytes()),

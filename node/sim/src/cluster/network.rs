@@ -18,15 +18,16 @@ use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 use crate::cluster::{Cluster, Process};
+pub use crate::compat::cluster_network::*;
 use crate::model::{Member, NodeId, Snapshot, StoredState, TypeConfig, Vote};
-use crate::runtime::{self, WORLD, sleep, spawn_for, timeout};
+use crate::runtime::{self, GLOBAL_OWNER, sleep, spawn_for, timeout};
 
 /// How long a snapshot may take.
-const SNAPSHOT_LIMIT: Duration = Duration::from_secs(10);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A call came to nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Lost {
+pub enum DeliveryError {
     /// Nobody is there.
     #[error("nobody is there")]
     NobodyThere,
@@ -35,11 +36,11 @@ pub enum Lost {
     NoAnswer,
 }
 
-impl From<Lost> for RPCError<TypeConfig> {
-    fn from(lost: Lost) -> Self {
+impl From<DeliveryError> for RPCError<TypeConfig> {
+    fn from(lost: DeliveryError) -> Self {
         match lost {
-            Lost::NobodyThere => Self::Unreachable(Unreachable::new(&lost)),
-            Lost::NoAnswer => Self::Network(NetworkError::new(&lost)),
+            DeliveryError::NobodyThere => Self::Unreachable(Unreachable::new(&lost)),
+            DeliveryError::NoAnswer => Self::Network(NetworkError::new(&lost)),
         }
     }
 }
@@ -79,7 +80,7 @@ impl Links {
     }
 
     /// How long a message takes; none if it is lost.
-    pub fn passage(&self, from: NodeId, to: NodeId, random: &mut SmallRng) -> Option<Duration> {
+    pub fn sample_latency(&self, from: NodeId, to: NodeId, random: &mut SmallRng) -> Option<Duration> {
         if self.is_cut(from, to) || random.random_range(0..100) < self.loss {
             return None;
         }
@@ -90,53 +91,53 @@ impl Links {
 
 impl Cluster {
     /// Lets the member at the end of `route` do `handle`, and waits for what comes of it.
-    pub async fn call<R, F, W>(&self, route: Route, limit: Duration, handle: F) -> Result<R, Lost>
+    pub async fn call<R, F, W>(&self, route: Route, limit: Duration, handle: F) -> Result<R, DeliveryError>
     where
         R: Send + 'static,
         F: Fn(Process) -> W + Clone + Send + 'static,
         W: Future<Output = R> + Send + 'static,
     {
-        if route.may_repeat && self.repeats() {
-            let (nobody, _) = oneshot::channel();
-            self.clone().send(route, handle.clone(), nobody);
+        if route.may_repeat && self.should_duplicate() {
+            let (unused, _) = oneshot::channel();
+            self.clone().send(route, handle.clone(), unused);
         }
-        let (sender, answer) = oneshot::channel();
+        let (sender, response) = oneshot::channel();
         self.clone().send(route, handle, sender);
-        match timeout(limit, answer).await {
-            Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(_)) => Err(Lost::NobodyThere),
-            Err(_) => Err(Lost::NoAnswer),
+        match timeout(limit, response).await {
+            Ok(Ok(response)) => Ok(response),
+            Ok(Err(_)) => Err(DeliveryError::NobodyThere),
+            Err(_) => Err(DeliveryError::NoAnswer),
         }
     }
 
     /// Sends one message; what is under way does not care what becomes of its sender.
-    fn send<R, F, W>(self, route: Route, handle: F, answer: oneshot::Sender<R>)
+    fn send<R, F, W>(self, route: Route, handle: F, reply: oneshot::Sender<R>)
     where
         R: Send + 'static,
         F: Fn(Process) -> W + Send + 'static,
         W: Future<Output = R> + Send + 'static,
     {
-        let there = self.passage(route.from, route.to);
-        drop(spawn_for(WORLD, async move {
-            let Some(there) = there else {
-                return hold(answer).await;
+        let request_latency = self.sample_latency(route.from, route.to);
+        drop(spawn_for(GLOBAL_OWNER, async move {
+            let Some(request_latency) = request_latency else {
+                return hold_open(reply).await;
             };
-            sleep(there).await;
+            sleep(request_latency).await;
             let Some(process) = self.process(route.to) else {
                 // Refused: the sender hears that nobody is there.
                 return;
             };
             let owner = process.owner;
             drop(spawn_for(owner, async move {
-                let done = handle(process).await;
-                let back = self.passage(route.to, route.from);
-                drop(spawn_for(WORLD, async move {
-                    let Some(back) = back else {
-                        return hold(answer).await;
+                let response = handle(process).await;
+                let response_latency = self.sample_latency(route.to, route.from);
+                drop(spawn_for(GLOBAL_OWNER, async move {
+                    let Some(response_latency) = response_latency else {
+                        return hold_open(reply).await;
                     };
-                    sleep(back).await;
+                    sleep(response_latency).await;
                     // Nobody may wait for it any more.
-                    drop(answer.send(done));
+                    drop(reply.send(response));
                 }));
             }));
         }));
@@ -144,8 +145,8 @@ impl Cluster {
 }
 
 /// Keeps the way of an answer open for as long as anybody waits, so that its silence is no answer.
-async fn hold<R>(mut answer: oneshot::Sender<R>) {
-    answer.cancellation().await;
+async fn hold_open<R>(mut response: oneshot::Sender<R>) {
+    response.cancellation().await;
 }
 
 /// Makes the ways of one member to the others.
@@ -180,7 +181,7 @@ pub struct Peer {
 
 type RpcError = RPCError<TypeConfig>;
 
-fn stopped<E: std::error::Error + 'static>(error: E) -> RpcError {
+fn to_unreachable<E: std::error::Error + 'static>(error: E) -> RpcError {
     RPCError::Unreachable(Unreachable::new(&error))
 }
 
@@ -196,8 +197,8 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             let request = request.clone();
             async move { process.raft.append_entries(request).await }
         };
-        let answer = self.cluster.call(self.route, option.soft_ttl(), handle).await?;
-        answer.map_err(stopped)
+        let response = self.cluster.call(self.route, option.soft_ttl(), handle).await?;
+        response.map_err(to_unreachable)
     }
 
     async fn vote(
@@ -209,8 +210,8 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             let request = request.clone();
             async move { process.raft.vote(request).await }
         };
-        let answer = self.cluster.call(self.route, option.soft_ttl(), handle).await?;
-        answer.map_err(stopped)
+        let response = self.cluster.call(self.route, option.soft_ttl(), handle).await?;
+        response.map_err(to_unreachable)
     }
 
     async fn pre_vote(
@@ -222,8 +223,8 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             let request = request.clone();
             async move { process.raft.pre_vote(request).await }
         };
-        let answer = self.cluster.call(self.route, option.soft_ttl(), handle).await?;
-        answer.map_err(stopped)
+        let response = self.cluster.call(self.route, option.soft_ttl(), handle).await?;
+        response.map_err(to_unreachable)
     }
 
     async fn full_snapshot(
@@ -245,7 +246,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             may_repeat: false,
             ..self.route
         };
-        let sending = Box::pin(self.cluster.call(once, SNAPSHOT_LIMIT, handle));
+        let sending = Box::pin(self.cluster.call(once, SNAPSHOT_TIMEOUT, handle));
         match select(sending, Box::pin(cancel)).await {
             Either::Left((Ok(Ok(response)), _)) => Ok(response),
             Either::Left((Ok(Err(fatal)), _)) => Err(StreamingError::Unreachable(Unreachable::new(&fatal))),
@@ -263,7 +264,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             let request = request.clone();
             async move { process.raft.handle_transfer_leader(request).await }
         };
-        let answer = self.cluster.call(self.route, option.soft_ttl(), handle).await?;
-        answer.map_err(stopped)
+        let response = self.cluster.call(self.route, option.soft_ttl(), handle).await?;
+        response.map_err(to_unreachable)
     }
 }

@@ -6,32 +6,32 @@ use std::time::Duration;
 use openraft::ServerState;
 use rand::RngExt as _;
 
-use super::{Faults, names};
+use super::{FaultInjector, format_ids};
+use crate::cluster::membership;
 use crate::cluster::network::Links;
-use crate::cluster::upkeep;
 use crate::cluster::{Cluster, Process};
 use crate::model::{Event, NodeId};
 use crate::runtime::{sleep, spawn_for, timeout};
 
 /// A cluster never has more voters in a run.
-const MOST_VOTERS: usize = 7;
+const MAX_VOTERS: usize = 7;
 /// Nor fewer.
-const FEWEST_VOTERS: usize = 3;
+const MIN_VOTERS: usize = 3;
 /// How often a look is taken whether somebody stands for election.
-const ELECTION_LOOK: Duration = Duration::from_millis(3);
+const ELECTION_POLL_INTERVAL: Duration = Duration::from_millis(3);
 /// Looks before nobody does.
-const ELECTION_LOOKS: u32 = 1_000;
+const MAX_ELECTION_POLLS: u32 = 1_000;
 /// How long a change of the membership may take.
-const CHANGE_LIMIT: Duration = Duration::from_secs(3);
+const MEMBERSHIP_CHANGE_TIMEOUT: Duration = Duration::from_secs(3);
 
-impl Faults {
+impl FaultInjector {
     /// One fault of a member after the other, with some rest between them.
-    pub async fn disturb_members(mut self) {
+    pub async fn inject_member_faults(mut self) {
         loop {
-            let rest = self.random.random_range(100..1_200);
-            sleep(Duration::from_millis(rest)).await;
-            self.bury().await;
-            let Some(target) = self.target() else { continue };
+            let delay = self.random.random_range(100..1_200);
+            sleep(Duration::from_millis(delay)).await;
+            self.restart_stopped().await;
+            let Some(target) = self.pick_target() else { continue };
             match self.random.random_range(0..23_u32) {
                 0..=3 => self.crash(target).await,
                 4..=5 => self.power_cut().await,
@@ -50,16 +50,16 @@ impl Faults {
         }
     }
 
-    fn millis(&mut self, most: u64) -> Duration {
-        Duration::from_millis(self.random.random_range(1..most))
+    fn random_delay(&mut self, max_millis: u64) -> Duration {
+        Duration::from_millis(self.random.random_range(1..max_millis))
     }
 
     async fn crash(&mut self, target: NodeId) {
-        self.tell("fault: crash", &format!("{target:x}"));
+        self.record_fault("fault: crash", &format!("{target:x}"));
         self.cluster.crash(target);
         // Sometimes it is back before anybody misses it.
-        let away = if self.random.random_bool(0.5) { 50 } else { 4_000 };
-        sleep(self.millis(away)).await;
+        let max_downtime_ms = if self.random.random_bool(0.5) { 50 } else { 4_000 };
+        sleep(self.random_delay(max_downtime_ms)).await;
         self.start(target).await;
     }
 
@@ -67,8 +67,8 @@ impl Faults {
     async fn crash_in_election(&mut self) {
         let Some(leader) = self.cluster.leader() else { return };
         self.cluster.crash(leader);
-        for _ in 0..ELECTION_LOOKS {
-            sleep(ELECTION_LOOK).await;
+        for _ in 0..MAX_ELECTION_POLLS {
+            sleep(ELECTION_POLL_INTERVAL).await;
             let processes = self.cluster.processes();
             if processes
                 .iter()
@@ -77,9 +77,12 @@ impl Faults {
                 break;
             }
         }
-        sleep(self.millis(8)).await;
-        let other = self.shuffled().first().copied();
-        self.tell("fault: crash in an election", &names([leader].into_iter().chain(other)));
+        sleep(self.random_delay(8)).await;
+        let other = self.shuffled_members().first().copied();
+        self.record_fault(
+            "fault: crash in an election",
+            &format_ids([leader].into_iter().chain(other)),
+        );
         for id in other.into_iter().chain([leader]) {
             self.cluster.crash(id);
             self.start(id).await;
@@ -90,43 +93,43 @@ impl Faults {
     /// leader: then the others elect another one while the first still believes that it leads.
     async fn restart_bridge(&mut self) {
         let Some(leader) = self.cluster.leader() else { return };
-        let others = self.shuffled().into_iter().filter(|id| *id != leader);
+        let others = self.shuffled_members().into_iter().filter(|id| *id != leader);
         let others: Vec<NodeId> = others.collect();
         let [bridge, others @ ..] = others.as_slice() else {
             return;
         };
-        self.cut_apart(&[leader], others);
-        sleep(Duration::from_secs(2) + self.millis(2_000)).await;
-        self.tell("fault: bridge restarted", &format!("{bridge:x} beside {leader:x}"));
+        self.cut_between(&[leader], others);
+        sleep(Duration::from_secs(2) + self.random_delay(2_000)).await;
+        self.record_fault("fault: bridge restarted", &format!("{bridge:x} beside {leader:x}"));
         self.cluster.crash(*bridge);
         self.start(*bridge).await;
-        sleep(Duration::from_millis(500) + self.millis(1_500)).await;
+        sleep(Duration::from_millis(500) + self.random_delay(1_500)).await;
         self.cluster.with_links(|links| *links = Links::default());
     }
 
     /// Every member goes at once; they come back one by one.
     async fn power_cut(&mut self) {
-        let ids = self.shuffled();
-        self.tell("fault: power cut", &names(ids.iter().copied()));
+        let ids = self.shuffled_members();
+        self.record_fault("fault: power cut", &format_ids(ids.iter().copied()));
         for id in &ids {
             self.cluster.crash(*id);
         }
         for id in ids {
-            sleep(self.millis(600)).await;
+            sleep(self.random_delay(600)).await;
             self.start(id).await;
         }
     }
 
     async fn start(&self, id: NodeId) {
-        if let Some(address) = self.cluster.places().get(&id) {
+        if let Some(address) = self.cluster.hosts().get(&id) {
             self.cluster.start(address).await;
         }
     }
 
     async fn pause(&mut self, target: NodeId) {
-        self.tell("fault: pause", &format!("{target:x}"));
+        self.record_fault("fault: pause", &format!("{target:x}"));
         self.cluster.set_paused(target, true);
-        sleep(self.millis(6_000)).await;
+        sleep(self.random_delay(6_000)).await;
         self.cluster.set_paused(target, false);
     }
 
@@ -134,9 +137,9 @@ impl Faults {
         let Some(process) = self.cluster.process(target) else {
             return;
         };
-        self.tell("fault: slow sync", &format!("{target:x}"));
+        self.record_fault("fault: slow sync", &format!("{target:x}"));
         process.volume.set_slow(true);
-        sleep(self.millis(3_000)).await;
+        sleep(self.random_delay(3_000)).await;
         if self.random.random_bool(0.5) {
             self.crash(target).await;
         }
@@ -148,7 +151,7 @@ impl Faults {
             return;
         };
         let millis = self.random.random_range(-7_200_000..7_200_000);
-        self.tell("fault: clock jump", &format!("{target:x} by {millis} ms"));
+        self.record_fault("fault: clock jump", &format!("{target:x} by {millis} ms"));
         *process.clock_error.lock() = millis;
     }
 
@@ -156,14 +159,14 @@ impl Faults {
         let Some(process) = self.cluster.process(target) else {
             return;
         };
-        self.tell("fault: snapshot and purge", &format!("{target:x}"));
+        self.record_fault("fault: snapshot and purge", &format!("{target:x}"));
         let raft = process.raft.clone();
         drop(spawn_for(process.owner, async move { raft.trigger().snapshot().await }));
-        sleep(self.millis(200)).await;
+        sleep(self.random_delay(200)).await;
     }
 
     async fn transfer(&mut self, target: NodeId) {
-        let Some(leader) = self.leading().filter(|leader| leader.id != target) else {
+        let Some(leader) = self.leader_process().filter(|leader| leader.id != target) else {
             return;
         };
         if !leader
@@ -174,48 +177,53 @@ impl Faults {
         {
             return;
         }
-        self.tell("fault: leader transfer", &format!("{:x} to {target:x}", leader.id));
+        self.record_fault("fault: leader transfer", &format!("{:x} to {target:x}", leader.id));
         let raft = leader.raft.clone();
         drop(spawn_for(leader.owner, async move {
             raft.trigger().transfer_leader(target).await
         }));
-        sleep(self.millis(500)).await;
+        sleep(self.random_delay(500)).await;
     }
 
-    fn leading(&self) -> Option<Process> {
+    fn leader_process(&self) -> Option<Process> {
         self.cluster.leader().and_then(|id| self.cluster.process(id))
     }
 
     async fn add_member(&mut self) {
-        let Some(leader) = self.leading() else { return };
-        if self.cluster.places().len() >= MOST_VOTERS {
+        let Some(leader) = self.leader_process() else { return };
+        if self.cluster.hosts().len() >= MAX_VOTERS {
             return;
         }
-        let (address, id) = self.cluster.add_place();
-        self.tell("fault: member added", &format!("{id:x}"));
+        let (address, id) = self.cluster.add_host();
+        self.record_fault("fault: member added", &format!("{id:x}"));
         self.cluster.start(&address).await;
-        let change = spawn_for(leader.owner, async move { upkeep::add(&leader, id, &address).await });
+        let change = spawn_for(
+            leader.owner,
+            async move { membership::add(&leader, id, &address).await },
+        );
         // Whatever comes of it, the leader goes on from there.
-        let _ = timeout(CHANGE_LIMIT, change).await;
+        let _ = timeout(MEMBERSHIP_CHANGE_TIMEOUT, change).await;
     }
 
     async fn remove_member(&mut self, target: NodeId) {
-        let Some(leader) = self.leading() else { return };
+        let Some(leader) = self.leader_process() else { return };
         let voters: BTreeSet<NodeId> = leader.metrics().membership_config.voter_ids().collect();
-        if voters.len() <= FEWEST_VOTERS || !voters.contains(&target) || self.losing.is_some() {
+        if voters.len() <= MIN_VOTERS || !voters.contains(&target) || self.lost_member.is_some() {
             return;
         }
-        self.tell("fault: member removed", &format!("{target:x}"));
-        let change = spawn_for(leader.owner, async move { upkeep::remove(&leader, target).await });
-        if let Ok(Ok(true)) = timeout(CHANGE_LIMIT, change).await {
+        self.record_fault("fault: member removed", &format!("{target:x}"));
+        let change = spawn_for(leader.owner, async move { membership::remove(&leader, target).await });
+        if let Ok(Ok(true)) = timeout(MEMBERSHIP_CHANGE_TIMEOUT, change).await {
             self.cluster.crash(target);
-            self.cluster.remove_place(target);
+            self.cluster.remove_host(target);
         }
     }
 
     /// True if no volume is lost, or about to be, that is not replaced.
-    fn may_lose(&mut self) -> bool {
-        let Some(leader) = self.leading() else { return false };
+    fn can_lose_volume(&mut self) -> bool {
+        let Some(leader) = self.leader_process() else {
+            return false;
+        };
         let metrics = leader.metrics();
         let committed = &metrics.committed_membership_config;
         if metrics.membership_config.log_id() != committed.log_id()
@@ -224,53 +232,53 @@ impl Faults {
             return false;
         }
         if self
-            .losing
+            .lost_member
             .is_some_and(|lost| committed.membership().get_node(&lost).is_none())
         {
-            self.losing = None;
+            self.lost_member = None;
         }
-        let places = self.cluster.places();
+        let hosts = self.cluster.hosts();
         let mut voters = committed.voter_ids();
-        self.losing.is_none() && voters.all(|voter| places.contains_key(&voter))
+        self.lost_member.is_none() && voters.all(|voter| hosts.contains_key(&voter))
     }
 
     async fn lose_volume(&mut self, target: NodeId) {
-        let Some(address) = self.cluster.places().get(&target).cloned() else {
+        let Some(address) = self.cluster.hosts().get(&target).cloned() else {
             return;
         };
-        if !self.may_lose() {
+        if !self.can_lose_volume() {
             return;
         }
-        self.losing = Some(target);
-        self.tell("fault: volume lost", &format!("{target:x}"));
+        self.lost_member = Some(target);
+        self.record_fault("fault: volume lost", &format!("{target:x}"));
         self.cluster.crash(target);
         self.cluster.lose_volume(&address);
-        sleep(self.millis(1_000)).await;
+        sleep(self.random_delay(1_000)).await;
         self.cluster.start(&address).await;
     }
 
     fn damage(&mut self, target: NodeId) {
-        let Some(process) = self.cluster.process(target).filter(|_| self.may_lose()) else {
+        let Some(process) = self.cluster.process(target).filter(|_| self.can_lose_volume()) else {
             return;
         };
-        self.losing = Some(target);
-        self.tell("fault: entry damaged", &format!("{target:x}"));
+        self.lost_member = Some(target);
+        self.record_fault("fault: entry damaged", &format!("{target:x}"));
         process.volume.damage();
     }
 
     /// Whoever stopped by itself: with damage it comes back as somebody new, and otherwise it should not have.
-    async fn bury(&mut self) {
-        bury(&self.cluster).await;
+    async fn restart_stopped(&mut self) {
+        restart_stopped(&self.cluster).await;
     }
 }
 
-async fn bury(cluster: &Cluster) {
+async fn restart_stopped(cluster: &Cluster) {
     for process in cluster.processes() {
         let Err(reason) = process.metrics().running_state else {
             continue;
         };
         let member = process.id;
-        let Some(address) = cluster.places().get(&member).cloned() else {
+        let Some(address) = cluster.hosts().get(&member).cloned() else {
             continue;
         };
         cluster.crash(member);
@@ -286,13 +294,13 @@ async fn bury(cluster: &Cluster) {
 }
 
 /// Ends every fault.
-pub async fn mend(cluster: &Cluster) {
+pub async fn clear_faults(cluster: &Cluster) {
     cluster.with_links(|links| *links = Links::default());
     for id in cluster.paused() {
         cluster.set_paused(id, false);
     }
-    bury(cluster).await;
-    for (id, address) in cluster.places() {
+    restart_stopped(cluster).await;
+    for (id, address) in cluster.hosts() {
         match cluster.process(id) {
             Some(process) => {
                 process.volume.set_slow(false);

@@ -4,52 +4,52 @@ use std::time::Duration;
 
 use rand::RngExt as _;
 
-use super::{Faults, names};
+use super::{FaultInjector, format_ids};
 use crate::cluster::network::Links;
 use crate::model::NodeId;
 use crate::runtime::sleep;
 
-impl Faults {
+impl FaultInjector {
     /// One fault of the network after the other, with some rest between them.
-    pub async fn disturb_network(mut self) {
+    pub async fn inject_network_faults(mut self) {
         loop {
-            let rest = self.random.random_range(200..2_000);
-            sleep(Duration::from_millis(rest)).await;
-            self.disturb_once();
-            let lasts = self.random.random_range(200..4_000);
-            sleep(Duration::from_millis(lasts)).await;
+            let delay = self.random.random_range(200..2_000);
+            sleep(Duration::from_millis(delay)).await;
+            self.inject_network_fault();
+            let duration_ms = self.random.random_range(200..4_000);
+            sleep(Duration::from_millis(duration_ms)).await;
             self.cluster.with_links(|links| *links = Links::default());
         }
     }
 
-    fn disturb_once(&mut self) {
-        let ids = self.shuffled();
+    fn inject_network_fault(&mut self) {
+        let ids = self.shuffled_members();
         match self.random.random_range(0..6_u32) {
             0 => self.partition(&ids),
             1 => {
                 if let [one, others @ ..] = ids.as_slice() {
-                    self.one_way(*one, others);
+                    self.cut_one_way(*one, others);
                 }
             }
             2 => {
                 if let [bridge, others @ ..] = ids.as_slice() {
                     let (left, right) = others.split_at(others.len() / 2);
-                    self.cut_apart(left, right);
-                    self.tell(
+                    self.cut_between(left, right);
+                    self.record_fault(
                         "fault: bridge",
-                        &format!("{bridge:x} between {} and {}", show(left), show(right)),
+                        &format!("{bridge:x} between {} and {}", format_group(left), format_group(right)),
                     );
                 }
             }
             3 => {
                 let delay = self.random.random_range(5..400);
                 self.cluster.with_links(|links| links.delay = delay);
-                self.tell("fault: delay", &format!("up to {delay} ms"));
+                self.record_fault("fault: delay", &format!("up to {delay} ms"));
             }
             4 => {
                 let loss = self.random.random_range(2..40);
                 self.cluster.with_links(|links| links.loss = loss);
-                self.tell("fault: loss", &format!("{loss} %"));
+                self.record_fault("fault: loss", &format!("{loss} %"));
             }
             5.. => {
                 let repeats = self.random.random_range(5..50);
@@ -57,7 +57,7 @@ impl Faults {
                     links.repeats = repeats;
                     links.delay = 50;
                 });
-                self.tell("fault: repeats", &format!("{repeats} %"));
+                self.record_fault("fault: repeats", &format!("{repeats} %"));
             }
         }
     }
@@ -72,11 +72,14 @@ impl Faults {
             ids.sort_by_key(|id| *id != leader);
         }
         let (left, right) = ids.split_at(self.random.random_range(1..ids.len()));
-        self.cut_apart(left, right);
-        self.tell("fault: partition", &format!("{} from {}", show(left), show(right)));
+        self.cut_between(left, right);
+        self.record_fault(
+            "fault: partition",
+            &format!("{} from {}", format_group(left), format_group(right)),
+        );
     }
 
-    fn one_way(&mut self, one: NodeId, others: &[NodeId]) {
+    fn cut_one_way(&mut self, one: NodeId, others: &[NodeId]) {
         let is_mute = self.random.random_bool(0.5);
         self.cluster.with_links(|links| {
             for other in others {
@@ -85,10 +88,10 @@ impl Faults {
             }
         });
         let what = if is_mute { "is not heard" } else { "hears nobody" };
-        self.tell("fault: one-way cut", &format!("{one:x} {what}"));
+        self.record_fault("fault: one-way cut", &format!("{one:x} {what}"));
     }
 
-    pub(super) fn cut_apart(&self, left: &[NodeId], right: &[NodeId]) {
+    pub(super) fn cut_between(&self, left: &[NodeId], right: &[NodeId]) {
         self.cluster.with_links(|links| {
             for one in left {
                 for other in right {
@@ -100,6 +103,6 @@ impl Faults {
     }
 }
 
-fn show(ids: &[NodeId]) -> String {
-    names(ids.iter().copied())
+fn format_group(ids: &[NodeId]) -> String {
+    format_ids(ids.iter().copied())
 }

@@ -7,13 +7,13 @@ use confman_core::apply::apply;
 use confman_core::proposal::Proposal;
 use openraft::EntryPayload;
 
-use super::{Ending, Invariant};
-use crate::model::{Answer, Event, StoredState, Verdict, position_of};
+use super::{FinalState, Invariant};
+use crate::model::{EntryResult, Event, StoredState, Verdict, log_position};
 
 /// What was acknowledged, by log index.
 #[derive(Default)]
 pub(super) struct AcknowledgedWritesSurvive {
-    acknowledged: BTreeMap<u64, (Arc<Proposal>, Answer)>,
+    acknowledged: BTreeMap<u64, (Arc<Proposal>, EntryResult)>,
 }
 
 impl Invariant for AcknowledgedWritesSurvive {
@@ -25,7 +25,7 @@ impl Invariant for AcknowledgedWritesSurvive {
         let Event::Acknowledged { proposal, answer } = event else {
             return Ok(());
         };
-        let write = (Arc::clone(proposal), Answer::clone(answer));
+        let write = (Arc::clone(proposal), EntryResult::clone(answer));
         let index = answer.position.index;
         match self.acknowledged.insert(index, write) {
             Some((before, _)) if before.command != proposal.command => {
@@ -35,16 +35,19 @@ impl Invariant for AcknowledgedWritesSurvive {
         }
     }
 
-    fn at_end(&mut self, ending: &Ending) -> Result<(), String> {
-        let mut verdicts: BTreeMap<u64, (Arc<Proposal>, Answer)> = BTreeMap::new();
+    fn at_end(&mut self, final_state: &FinalState) -> Result<(), String> {
+        let mut verdicts: BTreeMap<u64, (Arc<Proposal>, EntryResult)> = BTreeMap::new();
         let mut state = StoredState::default();
-        for entry in &ending.log {
+        for entry in &final_state.log {
             if let EntryPayload::Normal(proposed) = &entry.payload {
-                let position = position_of(&entry.log_id);
+                let position = log_position(&entry.log_id);
                 let Ok(applied) = apply(&state.memory, position, &proposed.0);
                 let verdict: Option<Verdict> = Some(applied.result);
                 state.memory.commit(applied.changes);
-                verdicts.insert(position.index, (Arc::clone(&proposed.0), Answer { position, verdict }));
+                verdicts.insert(
+                    position.index,
+                    (Arc::clone(&proposed.0), EntryResult { position, verdict }),
+                );
             }
         }
         for (index, (proposal, answer)) in &self.acknowledged {

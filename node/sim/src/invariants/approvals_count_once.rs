@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_core::audit::AuditAction;
 
-use super::{Ending, Invariant};
+use super::{FinalState, Invariant};
 use crate::model::StoredState;
 
 /// Looks at the end only.
@@ -16,24 +16,24 @@ impl Invariant for ApprovalsCountOnce {
         "approvals-count-once"
     }
 
-    fn at_end(&mut self, ending: &Ending) -> Result<(), String> {
-        let states = ending.members.iter().map(|(_, state)| state);
-        states.chain([&ending.replay]).try_for_each(check)
+    fn at_end(&mut self, final_state: &FinalState) -> Result<(), String> {
+        let states = final_state.members.iter().map(|(_, state)| state);
+        states.chain([&final_state.replay]).try_for_each(check)
     }
 }
 
 fn check(state: &StoredState) -> Result<(), String> {
-    let mut given = BTreeSet::new();
+    let mut approvals = BTreeSet::new();
     for event in state.memory.audit() {
         let Some(workflow) = &event.workflow else { continue };
         let approval = (&workflow.request_id, &event.actor.principal);
-        if event.action == AuditAction::RequestApproved && !given.insert(approval) {
+        if event.action == AuditAction::RequestApproved && !approvals.insert(approval) {
             return Err(format!("{} records an approval of {} again", event.id, approval.1));
         }
     }
     for version in state.memory.versions() {
-        let people: BTreeSet<_> = version.approvers.iter().collect();
-        if people.len() != version.approvers.len() {
+        let approvers: BTreeSet<_> = version.approvers.iter().collect();
+        if approvers.len() != version.approvers.len() {
             return Err(format!(
                 "version {} of {} counts somebody twice",
                 version.number, version.key

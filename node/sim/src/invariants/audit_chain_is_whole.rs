@@ -4,7 +4,7 @@ use confman_core::audit::Chain;
 use confman_core::state::{Change, StateView as _};
 use openraft::EntryPayload;
 
-use super::{Ending, Invariant};
+use super::{FinalState, Invariant};
 use crate::model::{Event, StoredState};
 
 /// Looks at the end, and that an audited command that changes something says so.
@@ -23,27 +23,27 @@ impl Invariant for AuditChainIsWhole {
         let EntryPayload::Normal(proposed) = &applied.entry.payload else {
             return Ok(());
         };
-        let changes_something = applied.changes.iter().any(is_governed);
-        let is_told = applied
+        let changes_something = applied.changes.iter().any(needs_audit);
+        let has_audit_event = applied
             .changes
             .iter()
             .any(|change| matches!(change, Change::AppendAudit(_)));
-        if changes_something && proposed.0.command.is_audited() && !is_told {
+        if changes_something && proposed.0.command.is_audited() && !has_audit_event {
             return Err(format!("the change at {} has no audit event", applied.entry.log_id));
         }
         Ok(())
     }
 
-    fn at_end(&mut self, ending: &Ending) -> Result<(), String> {
-        let states = ending.members.iter().map(|(_, state)| state);
-        states.chain([&ending.replay]).try_for_each(check)
+    fn at_end(&mut self, final_state: &FinalState) -> Result<(), String> {
+        let states = final_state.members.iter().map(|(_, state)| state);
+        states.chain([&final_state.replay]).try_for_each(check)
     }
 }
 
 /// True if `change` is more than what is remembered of calls.
-fn is_governed(change: &Change) -> bool {
-    let is_of_calls = matches!(change, Change::PutIdempotency(_) | Change::DeleteIdempotency { .. });
-    !is_of_calls && !matches!(change, Change::AppendAudit(_))
+fn needs_audit(change: &Change) -> bool {
+    let is_idempotency = matches!(change, Change::PutIdempotency(_) | Change::DeleteIdempotency { .. });
+    !is_idempotency && !matches!(change, Change::AppendAudit(_))
 }
 
 fn check(state: &StoredState) -> Result<(), String> {

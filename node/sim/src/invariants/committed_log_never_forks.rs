@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Invariant;
-use crate::model::{Entry, Event, position_of};
+use crate::model::{Entry, Event, log_position};
 
 /// The entries that were applied.
 #[derive(Default)]
@@ -21,7 +21,7 @@ impl Invariant for CommittedLogNeverForks {
             return Ok(());
         };
         let entry = &applied.entry;
-        let at = position_of(&entry.log_id);
+        let at = log_position(&entry.log_id);
         let known = self.log.entry(at.index).or_insert_with(|| entry.clone());
         if known != entry {
             return Err(format!(
@@ -31,7 +31,7 @@ impl Invariant for CommittedLogNeverForks {
         }
         let before = at.index.checked_sub(1).and_then(|before| self.log.get(&before));
         match before {
-            Some(before) if position_of(&before.log_id).term > at.term => {
+            Some(before) if log_position(&before.log_id).term > at.term => {
                 Err(format!("{} follows {}", entry.log_id, before.log_id))
             }
             Some(_) | None => Ok(()),

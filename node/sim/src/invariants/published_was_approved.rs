@@ -9,11 +9,11 @@ use confman_core::principal::Principal;
 use confman_core::proposal::{Command, Review};
 use openraft::EntryPayload;
 
-use super::{Ending, Invariant};
+use super::{FinalState, Invariant};
 use crate::model::Entry;
 
 /// What the reviewed namespace of a simulation asks for.
-const APPROVALS: usize = 2;
+const REQUIRED_APPROVALS: usize = 2;
 
 /// Looks at the end only.
 #[derive(Default)]
@@ -24,18 +24,18 @@ impl Invariant for PublishedWasApproved {
         "published-was-approved"
     }
 
-    fn at_end(&mut self, ending: &Ending) -> Result<(), String> {
-        let seen = digests_seen(&ending.log);
-        for (_, state) in &ending.members {
-            check(state.memory.audit(), &seen)?;
+    fn at_end(&mut self, final_state: &FinalState) -> Result<(), String> {
+        let reviewed = reviewed_digests(&final_state.log);
+        for (_, state) in &final_state.members {
+            check(state.memory.audit(), &reviewed)?;
         }
-        check(ending.replay.memory.audit(), &seen)
+        check(final_state.replay.memory.audit(), &reviewed)
     }
 }
 
 /// The digest that the reviewer of each entry saw, by log index.
-fn digests_seen(log: &[Entry]) -> BTreeMap<u64, Digest> {
-    let seen = |entry: &Entry| {
+fn reviewed_digests(log: &[Entry]) -> BTreeMap<u64, Digest> {
+    let reviewed = |entry: &Entry| {
         let EntryPayload::Normal(proposed) = &entry.payload else {
             return None;
         };
@@ -47,10 +47,10 @@ fn digests_seen(log: &[Entry]) -> BTreeMap<u64, Digest> {
             Review::Stamped(signed) => Some((entry.log_id.index, signed.statement.digest)),
         }
     };
-    log.iter().filter_map(seen).collect()
+    log.iter().filter_map(reviewed).collect()
 }
 
-fn check(audit: &[AuditEvent], seen: &BTreeMap<u64, Digest>) -> Result<(), String> {
+fn check(audit: &[AuditEvent], reviewed: &BTreeMap<u64, Digest>) -> Result<(), String> {
     let mut approvers: BTreeMap<Digest, BTreeSet<&Principal>> = BTreeMap::new();
     let mut authors: BTreeMap<Digest, BTreeSet<&Principal>> = BTreeMap::new();
     for event in audit {
@@ -60,21 +60,21 @@ fn check(audit: &[AuditEvent], seen: &BTreeMap<u64, Digest>) -> Result<(), Strin
         else {
             continue;
         };
-        let hands = authors.entry(*digest).or_default();
-        hands.extend(contributors);
+        let digest_authors = authors.entry(*digest).or_default();
+        digest_authors.extend(contributors);
         let person = &event.actor.principal;
         if event.action == AuditAction::RequestSubmitted {
-            hands.insert(person);
+            digest_authors.insert(person);
         }
-        let given = approvers.entry(*digest).or_default();
+        let digest_approvers = approvers.entry(*digest).or_default();
         if event.action == AuditAction::RequestApproved {
-            if seen.get(&event.position.index) != Some(digest) {
+            if reviewed.get(&event.position.index) != Some(digest) {
                 return Err(format!("{} is no approval of {digest}", event.id));
             }
-            given.insert(person);
+            digest_approvers.insert(person);
         }
-        let counted = given.difference(hands).count();
-        if event.action == AuditAction::ConfigPublished && counted < APPROVALS {
+        let counted = digest_approvers.difference(digest_authors).count();
+        if event.action == AuditAction::ConfigPublished && counted < REQUIRED_APPROVALS {
             return Err(format!("{} publishes {digest} after {counted} approvals", event.id));
         }
     }

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::Command;
 
-use super::{Ending, Invariant};
-use crate::model::{Event, Freshness, Place, Read, StoredState};
+use super::{FinalState, Invariant};
+use crate::model::{Consistency, Event, KeyPath, ReadResult, StoredState};
 
 /// What a read must see.
 #[derive(Clone, Copy, Default)]
-struct Floor {
+struct LowerBound {
     index: u64,
     version: u64,
 }
@@ -20,16 +20,16 @@ struct Floor {
 #[derive(Default)]
 pub(super) struct ReadsAreFresh {
     index: u64,
-    versions: BTreeMap<Place, u64>,
-    begun: BTreeMap<u64, Floor>,
-    reads: Vec<(Place, Read)>,
+    versions: BTreeMap<KeyPath, u64>,
+    pending: BTreeMap<u64, LowerBound>,
+    reads: Vec<(KeyPath, ReadResult)>,
 }
 
 impl ReadsAreFresh {
-    fn known(&mut self, index: u64, place: Option<(&Place, u64)>) {
+    fn record_observed(&mut self, index: u64, key_path: Option<(&KeyPath, u64)>) {
         self.index = self.index.max(index);
-        if let Some((place, version)) = place {
-            let known = self.versions.entry(place.clone()).or_default();
+        if let Some((key_path, version)) = key_path {
+            let known = self.versions.entry(key_path.clone()).or_default();
             *known = version.max(*known);
         }
     }
@@ -50,31 +50,34 @@ impl Invariant for ReadsAreFresh {
                 } else {
                     None
                 };
-                let place = written.as_ref().map(|(place, version)| (place, *version));
-                self.known(answer.position.index, place);
+                let key_path = written.as_ref().map(|(key_path, version)| (key_path, *version));
+                self.record_observed(answer.position.index, key_path);
             }
-            Event::ReadBegan { number, place } => {
-                let version = self.versions.get(place).copied().unwrap_or(0);
+            Event::ReadBegan {
+                number,
+                place: key_path,
+            } => {
+                let version = self.versions.get(key_path).copied().unwrap_or(0);
                 let index = self.index;
-                self.begun.insert(*number, Floor { index, version });
+                self.pending.insert(*number, LowerBound { index, version });
             }
             Event::ReadEnded {
                 number,
-                place,
+                place: key_path,
                 freshness,
                 read,
             } => {
-                self.reads.push((place.clone(), read.clone()));
-                let floor = self.begun.remove(number).unwrap_or_default();
-                if *freshness == Freshness::Stale {
+                self.reads.push((key_path.clone(), read.clone()));
+                let bound = self.pending.remove(number).unwrap_or_default();
+                if *freshness == Consistency::Stale {
                     return Ok(());
                 }
-                self.known(read.index, Some((place, read.version)));
-                if read.index < floor.index || read.version < floor.version {
-                    let (index, version) = (floor.index, floor.version);
+                self.record_observed(read.index, Some((key_path, read.version)));
+                if read.index < bound.index || read.version < bound.version {
+                    let (index, version) = (bound.index, bound.version);
                     return Err(format!(
                         "a read of {} saw version {} at index {}, but version {version} at index {index} was known before",
-                        place.1, read.version, read.index
+                        key_path.1, read.version, read.index
                     ));
                 }
             }
@@ -89,18 +92,18 @@ impl Invariant for ReadsAreFresh {
         Ok(())
     }
 
-    fn at_end(&mut self, ending: &Ending) -> Result<(), String> {
+    fn at_end(&mut self, final_state: &FinalState) -> Result<(), String> {
         self.reads.sort_by_key(|(_, read)| read.index);
         let mut reads = self.reads.iter().peekable();
         let mut state = StoredState::default();
-        for entry in &ending.log {
-            let is_before = |(_, read): &&(Place, Read)| read.index < entry.log_id.index;
-            while let Some((place, read)) = reads.next_if(is_before) {
-                let there = Read::of(&state, place);
-                if (there.version, there.digest) != (read.version, read.digest) {
+        for entry in &final_state.log {
+            let is_before = |(_, read): &&(KeyPath, ReadResult)| read.index < entry.log_id.index;
+            while let Some((key_path, read)) = reads.next_if(is_before) {
+                let expected = ReadResult::from_state(&state, key_path);
+                if (expected.version, expected.digest) != (read.version, read.digest) {
                     return Err(format!(
-                        "a read of {} saw {read:?}, where the log has {there:?}",
-                        place.1
+                        "a read of {} saw {read:?}, where the log has {expected:?}",
+                        key_path.1
                     ));
                 }
             }

@@ -1,6 +1,6 @@
 //! I12: replaying the log gives the state of every member.
 
-use super::{Ending, Invariant};
+use super::{FinalState, Invariant};
 use crate::model::StoredState;
 
 /// Looks at the end only.
@@ -12,17 +12,17 @@ impl Invariant for ReplayIsTheState {
         "replay-is-the-state"
     }
 
-    fn at_end(&mut self, ending: &Ending) -> Result<(), String> {
-        for (place, entry) in (0..).zip(&ending.log) {
-            if entry.log_id.index != place {
-                return Err(format!("nobody applied index {place}"));
+    fn at_end(&mut self, final_state: &FinalState) -> Result<(), String> {
+        for (index, entry) in (0..).zip(&final_state.log) {
+            if entry.log_id.index != index {
+                return Err(format!("nobody applied index {index}"));
             }
         }
-        let mut members: Vec<_> = ending.members.iter().collect();
+        let mut members: Vec<_> = final_state.members.iter().collect();
         members.sort_by_key(|(_, state)| state.index());
         let mut members = members.into_iter().peekable();
         let mut replay = StoredState::default();
-        for entry in &ending.log {
+        for entry in &final_state.log {
             replay.apply(entry);
             while let Some((member, state)) = members.next_if(|(_, state)| state.index() == replay.index()) {
                 if state.memory != replay.memory {

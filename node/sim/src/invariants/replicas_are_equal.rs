@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Ending, Invariant};
+use super::{FinalState, Invariant};
 use crate::model::Event;
 
 /// The history at each index.
@@ -27,9 +27,9 @@ impl Invariant for ReplicasAreEqual {
         Err(format!("{member:x} has come to something else at index {index}"))
     }
 
-    fn at_end(&mut self, ending: &Ending) -> Result<(), String> {
+    fn at_end(&mut self, final_state: &FinalState) -> Result<(), String> {
         let mut states = BTreeMap::new();
-        for (member, state) in &ending.members {
+        for (member, state) in &final_state.members {
             let (other, known) = states.entry(state.index()).or_insert((member, state));
             if known.memory != state.memory {
                 return Err(format!("{member:x} and {other:x} differ at index {}", state.index()));

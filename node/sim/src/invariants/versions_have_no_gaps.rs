@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use confman_core::entry::Version;
 use confman_core::state::Change;
 
-use super::{Ending, Invariant};
-use crate::model::{Event, Place};
+use super::{FinalState, Invariant};
+use crate::model::{Event, KeyPath};
 
 /// The versions of each key.
 #[derive(Default)]
 pub(super) struct VersionsHaveNoGaps {
-    versions: BTreeMap<(Place, u64), Version>,
+    versions: BTreeMap<(KeyPath, u64), Version>,
 }
 
 impl Invariant for VersionsHaveNoGaps {
@@ -25,16 +25,16 @@ impl Invariant for VersionsHaveNoGaps {
         };
         for change in &applied.changes {
             let Change::PutVersion(version) = change else { continue };
-            let place = (version.namespace.clone(), version.key.clone());
+            let key_path = (version.namespace.clone(), version.key.clone());
             let (key, number) = (&version.key, version.number);
-            if number > 1 && !self.versions.contains_key(&(place.clone(), number - 1)) {
+            if number > 1 && !self.versions.contains_key(&(key_path.clone(), number - 1)) {
                 return Err(format!(
                     "{member:x} writes version {number} of {key}, and there is none before"
                 ));
             }
             let known = self
                 .versions
-                .entry((place, number))
+                .entry((key_path, number))
                 .or_insert_with(|| Version::clone(version));
             if known != version.as_ref() {
                 return Err(format!(
@@ -45,12 +45,12 @@ impl Invariant for VersionsHaveNoGaps {
         Ok(())
     }
 
-    fn at_end(&mut self, ending: &Ending) -> Result<(), String> {
-        for (member, state) in &ending.members {
-            let mut last: BTreeMap<Place, u64> = BTreeMap::new();
+    fn at_end(&mut self, final_state: &FinalState) -> Result<(), String> {
+        for (member, state) in &final_state.members {
+            let mut last: BTreeMap<KeyPath, u64> = BTreeMap::new();
             for version in state.memory.versions() {
-                let place = (version.namespace.clone(), version.key.clone());
-                let before = last.insert(place, version.number).unwrap_or(0);
+                let key_path = (version.namespace.clone(), version.key.clone());
+                let before = last.insert(key_path, version.number).unwrap_or(0);
                 if version.number != before + 1 {
                     let (key, number) = (&version.key, version.number);
                     return Err(format!("{member:x} has version {number} of {key} after {before}"));

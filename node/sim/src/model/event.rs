@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use confman_core::proposal::Proposal;
 
-use super::{Answer, AppliedEntry, Freshness, LogId, NodeId, Place, Read, Vote};
+use super::{AppliedEntry, Consistency, EntryResult, KeyPath, LogId, NodeId, ReadResult, Vote};
 
 /// One thing that happened.
 #[derive(Clone, Debug)]
@@ -46,25 +46,25 @@ pub enum Event {
         /// What it asked for.
         proposal: Arc<Proposal>,
         /// What it was told.
-        answer: Box<Answer>,
+        answer: Box<EntryResult>,
     },
     /// A client begins a read.
     ReadBegan {
         /// Number of the read.
         number: u64,
         /// Of which key.
-        place: Place,
+        place: KeyPath,
     },
     /// A client has read.
     ReadEnded {
         /// Number of the read.
         number: u64,
         /// Of which key.
-        place: Place,
+        place: KeyPath,
         /// How fresh it was to be.
-        freshness: Freshness,
+        freshness: Consistency,
         /// What it saw.
-        read: Read,
+        read: ReadResult,
     },
     /// A member has stopped by itself.
     Stopped {
@@ -79,7 +79,7 @@ pub enum Event {
 
 impl Event {
     /// The event as the trace has it.
-    pub(crate) fn line(&self) -> String {
+    pub(crate) fn trace_line(&self) -> String {
         match self {
             Self::Applied { member, applied } => {
                 format!("Applied {member} {} {:x}", applied.entry.log_id, applied.history)

@@ -7,11 +7,11 @@ use confman_core::state::StateView as _;
 use super::StoredState;
 
 /// A key and its namespace.
-pub type Place = (NamespacePath, ConfigKey);
+pub type KeyPath = (NamespacePath, ConfigKey);
 
 /// How fresh a read must be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Freshness {
+pub enum Consistency {
     /// As the member is.
     Stale,
     /// All that was acknowledged before.
@@ -20,7 +20,7 @@ pub enum Freshness {
 
 /// What a read saw.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Read {
+pub struct ReadResult {
     /// Everything up to this log index.
     pub index: u64,
     /// The last version of the key, 0 before the first.
@@ -29,13 +29,13 @@ pub struct Read {
     pub digest: Option<Digest>,
 }
 
-impl Read {
+impl ReadResult {
     /// What `state` says about `place`.
-    pub fn of(state: &StoredState, place: &Place) -> Self {
-        let Ok(entry) = state.memory.entry(&place.0, &place.1);
+    pub fn from_state(state: &StoredState, key_path: &KeyPath) -> Self {
+        let Ok(entry) = state.memory.entry(&key_path.0, &key_path.1);
         let live = entry.as_ref().and_then(|entry| entry.live);
         let digest = live.and_then(|number| {
-            let Ok(version) = state.memory.version(&place.0, &place.1, number);
+            let Ok(version) = state.memory.version(&key_path.0, &key_path.1, number);
             version.and_then(|version| version.digest)
         });
         Self {

@@ -9,7 +9,7 @@ use confman_core::memory::MemoryState;
 use confman_core::state::{Change, StateView as _};
 use openraft::EntryPayload;
 
-use super::{Entry, LogId, StoredMembership, Verdict, position_of};
+use super::{Entry, LogId, StoredMembership, Verdict, log_position};
 
 /// One entry as a member applied it.
 #[derive(Clone, Debug)]
@@ -40,7 +40,7 @@ pub struct StoredState {
 impl StoredState {
     /// Applies `entry`.
     pub fn apply(&mut self, entry: &Entry) -> AppliedEntry {
-        let position = position_of(&entry.log_id);
+        let position = log_position(&entry.log_id);
         let mut verdict = None;
         let mut changes = Vec::new();
         match &entry.payload {
@@ -56,7 +56,7 @@ impl StoredState {
             }
         }
         self.applied = Some(entry.log_id);
-        let mut hash = Hashed(DefaultHasher::new());
+        let mut hash = HashWriter(DefaultHasher::new());
         hash.0.write_u64(self.history);
         // Writing to a hash never fails.
         let _ = write!(hash, "{:?}{verdict:?}{changes:?}", entry.log_id);
@@ -75,20 +75,20 @@ impl StoredState {
     }
 
     /// Drops what came of every call.
-    pub fn forget_calls(&mut self) {
-        let Ok(calls) = self
+    pub fn clear_idempotency_records(&mut self) {
+        let Ok(records) = self
             .memory
             .ended_idempotency(Timestamp::from_millis(i64::MAX), usize::MAX);
-        let gone = calls
+        let deletions = records
             .into_iter()
             .map(|(ends_at, key)| Change::DeleteIdempotency { ends_at, key });
-        self.memory.commit(gone.collect());
+        self.memory.commit(deletions.collect());
     }
 }
 
-struct Hashed(DefaultHasher);
+struct HashWriter(DefaultHasher);
 
-impl std::fmt::Write for Hashed {
+impl std::fmt::Write for HashWriter {
     fn write_str(&mut self, text: &str) -> std::fmt::Result {
         self.0.write(text.as_bytes());
         Ok(())

@@ -21,17 +21,17 @@ use super::JoinHandle;
 /// Whose task one is: a process of a member, or the world.
 pub type Owner = u64;
 /// Owner of what belongs to no member: clients, the network, who injects the faults.
-pub const WORLD: Owner = 0;
+pub const GLOBAL_OWNER: Owner = 0;
 /// Steps without time passing after which a run is given up.
-const MOST_STEPS_AT_ONCE: u64 = 2_000_000;
+const MAX_STEPS_PER_INSTANT: u64 = 2_000_000;
 
 pub(super) type TaskId = u64;
-type Work = Pin<Box<dyn Future<Output = ()> + Send>>;
-type Ready = Arc<Mutex<BTreeSet<TaskId>>>;
+type TaskFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
+type ReadySet = Arc<Mutex<BTreeSet<TaskId>>>;
 
 /// A task that ended by a panic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Panicked {
+pub struct TaskPanic {
     /// Whose it was.
     pub owner: Owner,
     /// What it said.
@@ -40,7 +40,7 @@ pub struct Panicked {
 
 /// The run cannot go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Stalled {
+pub enum StallError {
     /// Everything waits for something that no clock brings.
     #[error("every task waits for another one")]
     Deadlock,
@@ -51,15 +51,15 @@ pub enum Stalled {
 
 struct Task {
     owner: Owner,
-    work: Option<Work>,
+    future: Option<TaskFuture>,
 }
 
-struct WakeTask {
+struct TaskWaker {
     task: TaskId,
-    ready: Ready,
+    ready: ReadySet,
 }
 
-impl Wake for WakeTask {
+impl Wake for TaskWaker {
     fn wake(self: Arc<Self>) {
         self.ready.lock().insert(self.task);
     }
@@ -69,13 +69,13 @@ struct Executor {
     now: Duration,
     random: SmallRng,
     tasks: BTreeMap<TaskId, Task>,
-    ready: Ready,
+    ready: ReadySet,
     timers: BTreeMap<(Duration, u64), Waker>,
     paused: BTreeSet<Owner>,
-    panics: Vec<(TaskId, Panicked)>,
+    panics: Vec<(TaskId, TaskPanic)>,
     taken_panics: usize,
     current: Owner,
-    last_number: u64,
+    last_id: u64,
 }
 
 impl Executor {
@@ -84,23 +84,23 @@ impl Executor {
             now: Duration::ZERO,
             random: SmallRng::seed_from_u64(seed),
             tasks: BTreeMap::new(),
-            ready: Ready::default(),
+            ready: ReadySet::default(),
             timers: BTreeMap::new(),
             paused: BTreeSet::new(),
             panics: Vec::new(),
             taken_panics: 0,
-            current: WORLD,
-            last_number: WORLD,
+            current: GLOBAL_OWNER,
+            last_id: GLOBAL_OWNER,
         }
     }
 
-    fn number(&mut self) -> u64 {
-        self.last_number += 1;
-        self.last_number
+    fn next_id(&mut self) -> u64 {
+        self.last_id += 1;
+        self.last_id
     }
 
     /// Takes one of the tasks that can go on.
-    fn pick(&mut self) -> Option<(TaskId, Owner, Work, Waker)> {
+    fn pick(&mut self) -> Option<(TaskId, Owner, TaskFuture, Waker)> {
         let mut ready = self.ready.lock();
         ready.retain(|task| self.tasks.contains_key(task));
         let can_run = |task: &&TaskId| !self.paused.contains(&self.tasks[*task].owner);
@@ -112,16 +112,16 @@ impl Executor {
         let id = *ready.iter().filter(can_run).nth(chosen)?;
         ready.remove(&id);
         let task = self.tasks.get_mut(&id)?;
-        let waker = Waker::from(Arc::new(WakeTask {
+        let waker = Waker::from(Arc::new(TaskWaker {
             task: id,
             ready: Arc::clone(&self.ready),
         }));
-        Some((id, task.owner, task.work.take()?, waker))
+        Some((id, task.owner, task.future.take()?, waker))
     }
 
     /// Lets time pass until the next timer.
-    fn advance(&mut self) -> Result<(), Stalled> {
-        let (&(at, _), _) = self.timers.first_key_value().ok_or(Stalled::Deadlock)?;
+    fn advance(&mut self) -> Result<(), StallError> {
+        let (&(at, _), _) = self.timers.first_key_value().ok_or(StallError::Deadlock)?;
         self.now = self.now.max(at);
         while let Some(timer) = self.timers.first_entry().filter(|timer| timer.key().0 <= at) {
             timer.remove().wake();
@@ -134,47 +134,47 @@ thread_local! {
     static EXECUTOR: RefCell<Executor> = RefCell::new(Executor::seeded(0));
 }
 
-fn with<T>(act: impl FnOnce(&mut Executor) -> T) -> T {
+fn with_executor<T>(act: impl FnOnce(&mut Executor) -> T) -> T {
     EXECUTOR.with_borrow_mut(act)
 }
 
 pub(super) fn now() -> Duration {
-    with(|executor| executor.now)
+    with_executor(|executor| executor.now)
 }
 
 pub(super) fn next_seed() -> u64 {
-    with(|executor| executor.random.next_u64())
+    with_executor(|executor| executor.random.next_u64())
 }
 
 pub(super) fn current_owner() -> Owner {
-    with(|executor| executor.current)
+    with_executor(|executor| executor.current)
 }
 
 /// Wakes `waker` at `at`, by the timer of this number or a new one.
 pub(super) fn wake_at(at: Duration, timer: Option<u64>, waker: Waker) -> u64 {
-    with(|executor| {
-        let number = timer.unwrap_or_else(|| executor.number());
+    with_executor(|executor| {
+        let number = timer.unwrap_or_else(|| executor.next_id());
         executor.timers.insert((at, number), waker);
         number
     })
 }
 
 /// Forgets a timer, if the executor is still there.
-pub(super) fn forget_timer(at: Duration, timer: u64) {
-    let forgotten = EXECUTOR.try_with(|executor| {
+pub(super) fn cancel_timer(at: Duration, timer: u64) {
+    let removed = EXECUTOR.try_with(|executor| {
         let mut executor = executor.try_borrow_mut().ok()?;
         executor.timers.remove(&(at, timer))
     });
-    drop(forgotten);
+    drop(removed);
 }
 
 pub(super) fn has_panicked(task: TaskId) -> bool {
-    with(|executor| executor.panics.iter().any(|(panicked, _)| *panicked == task))
+    with_executor(|executor| executor.panics.iter().any(|(panicked, _)| *panicked == task))
 }
 
 /// An owner that nothing belongs to yet.
 pub fn new_owner() -> Owner {
-    with(Executor::number)
+    with_executor(Executor::next_id)
 }
 
 /// Starts a task of `owner`.
@@ -184,10 +184,10 @@ pub fn spawn_for<T: Send + 'static>(owner: Owner, future: impl Future<Output = T
         // Nobody may wait for it any more.
         drop(sender.send(future.await));
     });
-    let task = with(|executor| {
-        let id = executor.number();
-        let work = Some(work as Work);
-        executor.tasks.insert(id, Task { owner, work });
+    let task = with_executor(|executor| {
+        let id = executor.next_id();
+        let work = Some(work as TaskFuture);
+        executor.tasks.insert(id, Task { owner, future: work });
         executor.ready.lock().insert(id);
         id
     });
@@ -196,7 +196,7 @@ pub fn spawn_for<T: Send + 'static>(owner: Owner, future: impl Future<Output = T
 
 /// Ends every task of `owner` where it stands.
 pub fn kill(owner: Owner) {
-    let killed = with(|executor| {
+    let killed = with_executor(|executor| {
         executor.paused.remove(&owner);
         let (killed, others) = std::mem::take(&mut executor.tasks)
             .into_iter()
@@ -210,17 +210,17 @@ pub fn kill(owner: Owner) {
 
 /// Stops the tasks of `owner` until [`resume`]; time goes on without them.
 pub fn pause(owner: Owner) {
-    with(|executor| executor.paused.insert(owner));
+    with_executor(|executor| executor.paused.insert(owner));
 }
 
 /// Lets the tasks of `owner` go on.
 pub fn resume(owner: Owner) {
-    with(|executor| executor.paused.remove(&owner));
+    with_executor(|executor| executor.paused.remove(&owner));
 }
 
 /// The panics since the last call.
-pub fn take_panics() -> Vec<Panicked> {
-    with(|executor| {
+pub fn take_panics() -> Vec<TaskPanic> {
+    with_executor(|executor| {
         let new = &executor.panics[executor.taken_panics..];
         let new = new.iter().map(|(_, panicked)| panicked.clone()).collect();
         executor.taken_panics = executor.panics.len();
@@ -232,9 +232,9 @@ pub fn take_panics() -> Vec<Panicked> {
 ///
 /// # Errors
 /// If it comes to a standstill.
-pub fn run<T: Send + 'static>(seed: u64, main: impl Future<Output = T> + Send + 'static) -> Result<T, Stalled> {
+pub fn run<T: Send + 'static>(seed: u64, main: impl Future<Output = T> + Send + 'static) -> Result<T, StallError> {
     drop(EXECUTOR.replace(Executor::seeded(seed)));
-    let mut main = spawn_for(WORLD, main);
+    let mut main = spawn_for(GLOBAL_OWNER, main);
     let mut steps = 0;
     let result = loop {
         if let Ok(Some(value)) = main.value.try_recv() {
@@ -242,37 +242,37 @@ pub fn run<T: Send + 'static>(seed: u64, main: impl Future<Output = T> + Send + 
         }
         if step() {
             steps += 1;
-        } else if let Err(stalled) = with(Executor::advance) {
+        } else if let Err(stalled) = with_executor(Executor::advance) {
             break Err(stalled);
         } else {
             steps = 0;
         }
-        if steps > MOST_STEPS_AT_ONCE {
-            break Err(Stalled::Livelock);
+        if steps > MAX_STEPS_PER_INSTANT {
+            break Err(StallError::Livelock);
         }
     };
     // What is dropped now may still ask for the time.
-    let tasks = with(|executor| std::mem::take(&mut executor.tasks));
+    let tasks = with_executor(|executor| std::mem::take(&mut executor.tasks));
     drop(tasks);
     result
 }
 
 /// Lets one task go on; false if none can.
 fn step() -> bool {
-    let Some((id, owner, mut work, waker)) = with(Executor::pick) else {
+    let Some((id, owner, mut work, waker)) = with_executor(Executor::pick) else {
         return false;
     };
-    with(|executor| executor.current = owner);
+    with_executor(|executor| executor.current = owner);
     let polled = catch_unwind(AssertUnwindSafe(|| {
         work.as_mut().poll(&mut Context::from_waker(&waker))
     }));
-    let done = with(|executor| {
-        executor.current = WORLD;
+    let done = with_executor(|executor| {
+        executor.current = GLOBAL_OWNER;
         match polled {
             Ok(Poll::Pending) => {
                 let task = executor.tasks.get_mut(&id);
                 let Some(task) = task else { return Some(work) };
-                task.work = Some(work);
+                task.future = Some(work);
                 None
             }
             Ok(Poll::Ready(())) => {
@@ -281,8 +281,8 @@ fn step() -> bool {
             }
             Err(panic) => {
                 executor.tasks.remove(&id);
-                let message = message_of(panic.as_ref());
-                executor.panics.push((id, Panicked { owner, message }));
+                let message = panic_message(panic.as_ref());
+                executor.panics.push((id, TaskPanic { owner, message }));
                 Some(work)
             }
         }
@@ -291,7 +291,7 @@ fn step() -> bool {
     true
 }
 
-fn message_of(panic: &(dyn Any + Send)) -> String {
+fn panic_message(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(ToString::to_string);
     let text = text.or_else(|| panic.downcast_ref::<String>().cloned());
     text.unwrap_or_else(|| "no message".to_owned())

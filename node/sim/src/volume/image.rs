@@ -3,20 +3,20 @@
 use std::collections::BTreeMap;
 
 use crate::model::{Entry, LogId, Vote};
-use crate::planted::{Mistake, is_planted};
+use crate::mutation::{Mutation, is_enabled};
 
 use super::Write;
 
 /// Entries, vote, and what was purged and committed.
 #[derive(Clone, Default)]
-pub(super) struct Image {
+pub(super) struct LogImage {
     pub(super) entries: BTreeMap<u64, Entry>,
     pub(super) vote: Option<Vote>,
     pub(super) purged: Option<LogId>,
     pub(super) committed: Option<LogId>,
 }
 
-impl Image {
+impl LogImage {
     /// The last entry, or what was purged last.
     pub(super) fn last(&self) -> Option<LogId> {
         let last = self.entries.last_key_value().map(|(_, entry)| entry.log_id);
@@ -43,12 +43,12 @@ impl Image {
         match write {
             Write::Append(entries, _) => self.append(entries),
             Write::Vote(vote, _) => self.vote = Some(*vote),
-            Write::TruncateAfter(_) if is_planted(Mistake::TruncationNotKept) => {}
+            Write::TruncateAfter(_) if is_enabled(Mutation::TruncationNotKept) => {}
             Write::TruncateAfter(last) => self.truncate_after(*last),
             Write::Purge(upto) => {
                 let before = self.purged;
                 self.purge(*upto);
-                if is_planted(Mistake::PurgeNotKept) {
+                if is_enabled(Mutation::PurgeNotKept) {
                     self.purged = before;
                 }
             }

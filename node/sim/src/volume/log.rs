@@ -10,7 +10,7 @@ use openraft::{OptionalSend, RaftLogReader};
 
 use super::{Volume, Write};
 use crate::model::{Entry, Event, LogId, NodeId, TypeConfig, Vote};
-use crate::planted::{Mistake, is_planted};
+use crate::mutation::{Mutation, is_enabled};
 use crate::record::Record;
 
 /// The log of a running member; clones are readers of the same one.
@@ -56,9 +56,9 @@ impl RaftLogStorage<TypeConfig> for Log {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
-        if !is_planted(Mistake::VoteNotKept) {
+        if !is_enabled(Mutation::VoteNotKept) {
             let (saved, is_saved) = oneshot::channel();
-            self.volume.queue(Write::Vote(*vote, saved));
+            self.volume.enqueue(Write::Vote(*vote, saved));
             is_saved.await.map_err(io::Error::other)?;
         }
         self.volume.contents.lock().visible.vote = Some(*vote);
@@ -72,7 +72,7 @@ impl RaftLogStorage<TypeConfig> for Log {
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         if let Some(committed) = committed {
             self.volume.contents.lock().visible.committed = Some(committed);
-            self.volume.queue(Write::Committed(committed));
+            self.volume.enqueue(Write::Committed(committed));
         }
         Ok(())
     }
@@ -88,24 +88,24 @@ impl RaftLogStorage<TypeConfig> for Log {
     {
         let entries: Vec<Entry> = entries.into_iter().collect();
         self.volume.contents.lock().visible.append(&entries);
-        if is_planted(Mistake::AcknowledgedBeforeSync) {
+        if is_enabled(Mutation::AcknowledgedBeforeSync) {
             callback.io_completed(Ok(()));
-            self.volume.queue(Write::Append(entries, IOFlushed::noop()));
+            self.volume.enqueue(Write::Append(entries, IOFlushed::noop()));
         } else {
-            self.volume.queue(Write::Append(entries, callback));
+            self.volume.enqueue(Write::Append(entries, callback));
         }
         Ok(())
     }
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
         self.volume.contents.lock().visible.truncate_after(last);
-        self.volume.queue(Write::TruncateAfter(last));
+        self.volume.enqueue(Write::TruncateAfter(last));
         Ok(())
     }
 
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
         self.volume.contents.lock().visible.purge(upto);
-        self.volume.queue(Write::Purge(upto));
+        self.volume.enqueue(Write::Purge(upto));
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! Simulated clusters: many seeds, the same run twice, scenes that others have played badly, and planted mistakes.
 
-mod mistakes;
-mod scenes;
+mod mutations;
+mod scenarios;
 mod seeds;
 
 use std::time::Duration;
@@ -9,12 +9,12 @@ use std::time::Duration;
 use confman_sim::run::{Options, Report, run};
 
 /// How long a cluster is disturbed, in simulated time.
-const DISTURBED_FOR: Duration = Duration::from_secs(20);
+const FAULT_DURATION: Duration = Duration::from_secs(20);
 
 fn run_seed(seed: u64) -> Report {
     run(Options {
         seed,
-        disturbed_for: DISTURBED_FOR,
+        disturbed_for: FAULT_DURATION,
         prints: std::env::var_os("TRACE").is_some(),
     })
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use confman_sim::faults::FAULTS;
+use confman_sim::faults::FAULT_COUNTERS;
 use confman_sim::run::Report;
 
 use crate::run_seed;
@@ -10,7 +10,7 @@ use crate::run_seed;
 /// Seeds of the short form.
 const SEEDS: u64 = 200;
 /// What so many runs must have come to, and how often at least: a run that disturbs nothing proves nothing.
-const LEAST: [(&str, u64); 17] = [
+const MIN_COUNTS: [(&str, u64); 17] = [
     ("leaders", 600),
     ("entries committed", 10_000),
     ("entries lost unsynced", 50),
@@ -31,46 +31,46 @@ const LEAST: [(&str, u64); 17] = [
 ];
 
 /// The number in the environment variable `name`.
-fn number(name: &str) -> Option<u64> {
+fn env_number(name: &str) -> Option<u64> {
     let text = std::env::var(name).ok()?;
     Some(text.parse().expect("a number"))
 }
 
 #[test]
 fn no_invariant_is_violated_whatever_the_seed() {
-    let seeds = number("SEEDS").unwrap_or(SEEDS);
-    let first = number("SEED").unwrap_or(1);
+    let seeds = env_number("SEEDS").unwrap_or(SEEDS);
+    let first = env_number("SEED").unwrap_or(1);
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
-    let mut violated: Vec<Report> = Vec::new();
+    let mut violations: Vec<Report> = Vec::new();
     for seed in first..first + seeds {
         let report = run_seed(seed);
-        for (what, count) in &report.counts {
-            *counts.entry(what).or_default() += count;
+        for (name, count) in &report.counts {
+            *counts.entry(name).or_default() += count;
         }
         if !report.violations.is_empty() {
             eprintln!("{report}");
-            violated.push(report);
+            violations.push(report);
         }
     }
     eprintln!("{seeds} runs: {counts:#?}");
-    let violated: Vec<u64> = violated.iter().map(|report| report.seed).collect();
-    assert_eq!(violated, Vec::<u64>::new(), "seeds that violate something");
+    let violations: Vec<u64> = violations.iter().map(|report| report.seed).collect();
+    assert_eq!(violations, Vec::<u64>::new(), "seeds that violate something");
     // A replay of a few seeds says nothing about how often things happen.
     if seeds < SEEDS {
         return;
     }
-    let happened = |what: &str| counts.get(what).copied().unwrap_or(0);
-    let enough = |least: u64| least * seeds / SEEDS;
-    let faults = FAULTS.into_iter().map(|fault| (fault, 5));
+    let count_of = |name: &str| counts.get(name).copied().unwrap_or(0);
+    let scaled = |minimum: u64| minimum * seeds / SEEDS;
+    let faults = FAULT_COUNTERS.into_iter().map(|fault| (fault, 5));
     let missing: Vec<_> = faults
-        .chain(LEAST)
-        .filter(|(what, least)| happened(what) < enough(*least))
+        .chain(MIN_COUNTS)
+        .filter(|(name, minimum)| count_of(name) < scaled(*minimum))
         .collect();
     assert_eq!(missing, Vec::<(&str, u64)>::new(), "too rare, of {counts:#?}");
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run() {
+fn same_seed_gives_same_run() {
     for seed in [3, 1_000, u64::MAX] {
         let (once, again) = (run_seed(seed), run_seed(seed));
         assert_eq!((once.trace, once.counts), (again.trace, again.counts), "seed {seed}");

@@ -1,7 +1,7 @@
 //! Tests of [`super`] against a real issuer.
 
 use confman_core::principal::Principal;
-use confman_oidc_testing::{Mood, Server, Signer};
+use confman_oidc_testing::{Behavior, Server, Signer};
 use serde_json::json;
 
 use super::*;
@@ -47,7 +47,7 @@ async fn a_token_of_a_trusted_issuer_names_its_holder_groups_and_end() {
         let end = claims["exp"].as_i64().expect("a number");
         assert_eq!(holder.expires_at.as_millis(), (end + 60) * 1000, "with the skew");
     }
-    assert_eq!(server.asked(), 1, "keys are kept");
+    assert_eq!(server.jwks_request_count(), 1, "keys are kept");
 }
 
 #[tokio::test]
@@ -91,8 +91,13 @@ async fn known_keys_serve_while_the_issuer_is_away_or_talks_rubbish() {
     let trusted = issuers(server.settings(), EAGER);
     let token = known.token(&server.claims());
     assert!(log_in(&trusted, &token).await.is_ok());
-    for mood in [Mood::Away, Mood::Rubbish, Mood::Lying, Mood::Endless] {
-        server.set_mood(mood);
+    for mood in [
+        Behavior::Disconnect,
+        Behavior::InvalidJson,
+        Behavior::WrongIssuer,
+        Behavior::OversizedBody,
+    ] {
+        server.set_behavior(mood);
         let unknown = other.token(&server.claims());
         assert_eq!(
             log_in(&trusted, &unknown).await,
@@ -115,14 +120,20 @@ async fn an_issuer_that_never_answered_is_no_reason_to_call_a_token_bad() {
         ..EAGER
     };
     let token = signer.token(&server.claims());
-    for mood in [Mood::Away, Mood::Rubbish, Mood::Lying, Mood::Endless, Mood::Silent] {
-        server.set_mood(mood);
+    for mood in [
+        Behavior::Disconnect,
+        Behavior::InvalidJson,
+        Behavior::WrongIssuer,
+        Behavior::OversizedBody,
+        Behavior::Hang,
+    ] {
+        server.set_behavior(mood);
         let trusted = issuers(server.settings(), hasty);
         let started = std::time::Instant::now();
         assert_eq!(log_in(&trusted, &token).await, Err(unavailable.clone()), "{mood:?}");
         assert!(started.elapsed() < Duration::from_secs(4), "nobody waits for {mood:?}");
     }
-    server.set_mood(Mood::Serving);
+    server.set_behavior(Behavior::Serving);
     let mut settings = server.settings();
     settings.ca_pem = Some(Server::start(&[]).await.ca_pem);
     let foreign = issuers(settings, EAGER);
@@ -143,7 +154,7 @@ async fn made_up_key_ids_do_not_make_a_node_ask_again_and_again() {
         let unknown = Signer::es256(&format!("made-up-{count}")).token(&server.claims());
         assert_eq!(log_in(&trusted, &unknown).await, Err(JwsError::UnknownKey.into()));
     }
-    assert_eq!(server.asked(), 1);
+    assert_eq!(server.jwks_request_count(), 1);
 }
 
 #[tokio::test]
@@ -169,10 +180,14 @@ async fn what_is_due_is_fetched_in_the_background() {
     let trusted = issuers(server.settings(), EAGER);
     trusted.refresh_due().await;
     trusted.refresh_due().await;
-    assert_eq!(server.asked(), 1, "young keys are not fetched again");
+    assert_eq!(server.jwks_request_count(), 1, "young keys are not fetched again");
     let unchanged = Issuers::new(&[server.settings()], &trusted);
     unchanged.refresh_due().await;
-    assert_eq!(server.asked(), 1, "an issuer that did not change keeps its keys");
+    assert_eq!(
+        server.jwks_request_count(),
+        1,
+        "an issuer that did not change keeps its keys"
+    );
 }
 
 /// Every token here has one thing wrong with it.
@@ -354,7 +369,7 @@ async fn the_issuer_that_the_operator_names_is_of_service_accounts_and_of_no_peo
         holder.login.groups.is_empty(),
         "groups of such tokens mean nothing here"
     );
-    assert_eq!(server.asked(), 0, "keys that are given are never fetched");
+    assert_eq!(server.jwks_request_count(), 0, "keys that are given are never fetched");
     for name in [
         "ada",
         "system:admin",
@@ -384,7 +399,11 @@ async fn only_a_discoverable_issuer_is_asked_about_keys_beyond_its_inline_ones()
     let trusted = Issuers::with_discovery(std::slice::from_ref(&settings), Some(&settings), &pinned);
     trusted.refresh_due().await;
     assert!(log_in(&trusted, &by_old).await.is_ok());
-    assert_eq!(server.asked(), 0, "nothing is fetched while the inline keys suffice");
+    assert_eq!(
+        server.jwks_request_count(),
+        0,
+        "nothing is fetched while the inline keys suffice"
+    );
     assert!(log_in(&trusted, &by_new).await.is_ok());
     assert!(log_in(&trusted, &by_old).await.is_ok(), "inline keys stay");
 }

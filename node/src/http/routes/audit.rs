@@ -15,7 +15,7 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::audit::AuditEvent;
-use confman_store::{AuditPosition, AuditRange, Order, Take};
+use confman_store::{AuditPosition, AuditRange, FilterAction, Order};
 use http::Response;
 
 use self::filter::Filter;
@@ -69,9 +69,9 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
             view.audit_with_inherited(&namespace, range, |event| {
                 let is_visible = is_inherited(event) || is_readable(event);
                 match (filter.is_past(event, order), filter.matches(event) && is_visible) {
-                    (true, _) => Take::End,
-                    (false, true) => Take::Keep,
-                    (false, false) => Take::PassOver,
+                    (true, _) => FilterAction::End,
+                    (false, true) => FilterAction::Keep,
+                    (false, false) => FilterAction::PassOver,
                 }
             })
         });

@@ -19,8 +19,8 @@ use confman_core::namespace::{inheritance_chain, iter_lineage};
 use confman_core::state::StateView as _;
 use confman_formats::write::dotenv::{self, Dialect};
 use confman_formats::write::{Layout, properties};
-use confman_schema::Holding;
-use confman_store::{ReadError, Room, SnapshotView};
+use confman_schema::SchemaSet;
+use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::header::{CONTENT_ENCODING, VARY};
 use http::{HeaderValue, Response, StatusCode};
 
@@ -160,7 +160,7 @@ impl Form {
 async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> Result<Response<Body>, Problem> {
     let representation = negotiate::view_representation(call.headers())?;
     let (limit, bytes) = match representation {
-        ViewRepresentation::Json => (call.page_limit()?, Room::BYTES),
+        ViewRepresentation::Json => (call.page_limit()?, PageBudget::BYTES),
         ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => {
             refuse_parameters(
                 call,
@@ -175,7 +175,7 @@ async fn view(app: &App, call: &Call, namespace: &NamespacePath, seen: Seen) -> 
         namespace: namespace.clone(),
         form: Form::of(call, representation)?,
         after,
-        room: Room { items: limit, bytes },
+        room: PageBudget { items: limit, bytes },
     };
     let state = app.reader.state();
     // Before the values are read: a tag may be older than they are, and then is asked about once more, but never newer.
@@ -224,7 +224,7 @@ struct Wanted {
     namespace: NamespacePath,
     form: Form,
     after: Option<ConfigKey>,
-    room: Room,
+    room: PageBudget,
 }
 
 /// Reads and renders what is not cached.
@@ -306,7 +306,7 @@ fn collect(view: &SnapshotView<'_>, wanted: &Wanted) -> Result<(Vec<Version>, Op
 
 fn render(
     versions: &[Version],
-    deprecating: &Holding,
+    deprecating: &SchemaSet,
     limit: usize,
     next_cursor: Option<String>,
     form: Form,

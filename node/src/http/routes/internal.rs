@@ -28,7 +28,7 @@ use crate::http::extract::body;
 use crate::http::extract::call::{Call, bad_parameter, storage_problem};
 use crate::http::response::reply;
 use crate::raft::bootstrap::propose_problem;
-use crate::raft::propose::{Answered, Origin};
+use crate::raft::propose::{Origin, WriteResult};
 use crate::raft::status::node_status;
 use crate::tasks::backup::TakeError;
 
@@ -275,8 +275,8 @@ async fn propose(app: &App, command: Command, origin: Origin) -> Result<Response
     recorded(answered.map_err(|error| propose_problem(&error))?)
 }
 
-fn recorded(answered: Answered) -> Result<Response<Body>, Problem> {
-    let Answered { position, verdict } = answered;
+fn recorded(answered: WriteResult) -> Result<Response<Body>, Problem> {
+    let WriteResult { position, verdict } = answered;
     let mut outcome = verdict.map_err(Problem::from_rejection)?;
     if let Outcome::Request(request) = &mut outcome {
         leave_out_value(request);

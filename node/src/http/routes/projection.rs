@@ -19,8 +19,8 @@ use confman_core::principal::Principal;
 use confman_core::value::ValueType;
 use confman_core::webhook::TargetState;
 use confman_formats::write::{Entry, Layout, RenderError, dotenv, files, properties, to_flat_text};
-use confman_schema::Holding;
-use confman_store::{ReadError, Room, StateReader};
+use confman_schema::SchemaSet;
+use confman_store::{PageBudget, ReadError, StateReader};
 use http::Response;
 
 use super::collisions::oldest_first;
@@ -45,7 +45,7 @@ pub async fn read(app: &App, call: &Call) -> Result<Response<Body>, Problem> {
     let seen = app.caught_up().await?;
     check_projected(app.reader.state(), &namespace)?;
     let schemas = app.schemas(&namespace)?;
-    let room = Room {
+    let room = PageBudget {
         items: limits::VIEW.value,
         bytes: limits::VIEW_BYTES.value,
     };
@@ -185,7 +185,7 @@ pub(super) fn check_projected(state: &StateReader, path: &NamespacePath) -> Resu
 }
 
 /// The files of `versions`, without what the schemas hide now or did when it was published.
-fn project(versions: Vec<Version>, schemas: &Holding, format: ProjectionFormat) -> Result<Projection, Problem> {
+fn project(versions: Vec<Version>, schemas: &SchemaSet, format: ProjectionFormat) -> Result<Projection, Problem> {
     let found = versions.len();
     let is_open = |version: &Version| {
         let is_protected = version.value.as_ref().is_none_or(|value| value.protection().is_some());
@@ -277,7 +277,7 @@ mod tests {
     }
 
     fn projected(versions: Vec<Version>, format: ProjectionFormat) -> Result<Projection, Problem> {
-        project(versions, &Holding::default(), format)
+        project(versions, &SchemaSet::default(), format)
     }
 
     #[test]

@@ -14,7 +14,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
-use confman_schema::Holding;
+use confman_schema::SchemaSet;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
@@ -63,7 +63,7 @@ fn publications(
     layers: &[NamespacePath],
     range: &RangeInclusive<u64>,
     keys_of: Option<&PublishRequest>,
-    schemas: &Holding,
+    schemas: &SchemaSet,
 ) -> Result<Vec<Publication>, ReadError> {
     let mut found = BTreeMap::new();
     for (layer, namespace) in layers.iter().enumerate() {

@@ -13,7 +13,7 @@ use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
 use confman_formats::spring::{Key, Layer, SpringError, property_sources};
-use confman_store::{ReadError, Room, SnapshotView};
+use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::Response;
 
 use super::effective::revision;
@@ -115,7 +115,7 @@ fn contents(view: &SnapshotView<'_>, places: Vec<Place>) -> Result<Option<Conten
     let mut views: Vec<_> = readable.map(|it| layers(view.namespaces(), &it.namespace)).collect();
     let is_closed = |path: &NamespacePath| places.iter().any(|it| !it.is_readable && it.namespace == *path);
     views.retain(|layers| layers.get(1).is_some_and(is_closed));
-    let mut room = Room {
+    let mut room = PageBudget {
         items: limits::VIEW.value,
         bytes: limits::VIEW_BYTES.value,
     };

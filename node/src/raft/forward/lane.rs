@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use confman_replication::write::Attempt;
+use confman_replication::write::WriteAttempt;
 use confman_store::codec::wire;
 use futures::StreamExt as _;
 use parking_lot::Mutex;
@@ -46,7 +46,9 @@ pub(super) async fn run(client: Client, mut queue: mpsc::Receiver<Job>, stop: Ca
                 }
             }
             // Nothing was sent: whoever waits looks for a leader again.
-            Err(_) => jobs.drain(..).for_each(|job| reply(job.answer, Attempt::NotLeader)),
+            Err(_) => jobs
+                .drain(..)
+                .for_each(|job| reply(job.answer, WriteAttempt::NotLeader)),
         }
     }
 }
@@ -76,7 +78,7 @@ struct Unanswered {
 
 #[derive(Default)]
 struct UnansweredState {
-    answers: BTreeMap<u64, oneshot::Sender<Attempt>>,
+    answers: BTreeMap<u64, oneshot::Sender<WriteAttempt>>,
     next_id: u64,
     /// Set when the stream has ended: nothing may be added that nobody would answer.
     closed: bool,
@@ -116,7 +118,7 @@ impl Unanswered {
         let mut state = self.state.lock();
         state.closed = true;
         for (_, answer) in std::mem::take(&mut state.answers) {
-            reply(answer, Attempt::Unknown(reason.to_owned()));
+            reply(answer, WriteAttempt::Unknown(reason.to_owned()));
         }
     }
 }
@@ -174,22 +176,22 @@ async fn read(mut answers: Streaming<Frame>, unanswered: &Unanswered, broken: &C
     broken.cancel();
 }
 
-fn attempt(item: ForwardAnswer) -> Attempt {
+fn attempt(item: ForwardAnswer) -> WriteAttempt {
     let failure = item.failure();
     match (item.answer, failure) {
         (Some(answer), _) => match wire::decode_answer(answer) {
-            Ok(answer) => Attempt::applied(answer.position, answer.verdict),
-            Err(error) => Attempt::Unknown(error.to_string()),
+            Ok(answer) => WriteAttempt::applied(answer.position, answer.verdict),
+            Err(error) => WriteAttempt::Unknown(error.to_string()),
         },
-        (None, ForwardFailure::NotLeader) => Attempt::NotLeader,
-        (None, ForwardFailure::Overloaded) => Attempt::Overloaded,
-        (None, ForwardFailure::StorageFull) => Attempt::StorageFull,
-        (None, ForwardFailure::Unauthorized) => Attempt::Unauthorized(item.detail),
-        (None, ForwardFailure::Unknown | ForwardFailure::Unspecified) => Attempt::Unknown(item.detail),
+        (None, ForwardFailure::NotLeader) => WriteAttempt::NotLeader,
+        (None, ForwardFailure::Overloaded) => WriteAttempt::Overloaded,
+        (None, ForwardFailure::StorageFull) => WriteAttempt::StorageFull,
+        (None, ForwardFailure::Unauthorized) => WriteAttempt::Unauthorized(item.detail),
+        (None, ForwardFailure::Unknown | ForwardFailure::Unspecified) => WriteAttempt::Unknown(item.detail),
     }
 }
 
-fn reply(answer: oneshot::Sender<Attempt>, attempt: Attempt) {
+fn reply(answer: oneshot::Sender<WriteAttempt>, attempt: WriteAttempt) {
     // Whoever has given up needs no answer.
     let _ = answer.send(attempt);
 }

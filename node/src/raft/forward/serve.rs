@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use confman_core::proposal::Proposal;
-use confman_replication::write::{Answered, Attempt};
+use confman_replication::write::{WriteAttempt, WriteResult};
 use confman_store::codec::wire;
 use confman_store::types::NodeId;
-use confman_store::{Answer, EncodedProposal};
+use confman_store::{EncodedProposal, EntryResult};
 use futures::{Stream, StreamExt as _};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -126,22 +126,22 @@ async fn send(answers: &mpsc::Sender<Result<Frame, Status>>, items: Vec<ForwardA
     answers.send(Ok(Frame::of(&ForwardResponse { items }))).await.is_ok()
 }
 
-fn item(id: u64, attempt: Attempt) -> ForwardAnswer {
+fn item(id: u64, attempt: WriteAttempt) -> ForwardAnswer {
     match attempt {
-        Attempt::Answered(answer) => answered(id, answer),
-        Attempt::NotLeader => failed(id, ForwardFailure::NotLeader, String::new()),
-        Attempt::Overloaded => failed(id, ForwardFailure::Overloaded, String::new()),
-        Attempt::StorageFull => failed(id, ForwardFailure::StorageFull, String::new()),
-        Attempt::Unauthorized(detail) => failed(id, ForwardFailure::Unauthorized, detail),
-        Attempt::Unknown(detail) => failed(id, ForwardFailure::Unknown, detail),
+        WriteAttempt::Answered(answer) => answered(id, answer),
+        WriteAttempt::NotLeader => failed(id, ForwardFailure::NotLeader, String::new()),
+        WriteAttempt::Overloaded => failed(id, ForwardFailure::Overloaded, String::new()),
+        WriteAttempt::StorageFull => failed(id, ForwardFailure::StorageFull, String::new()),
+        WriteAttempt::Unauthorized(detail) => failed(id, ForwardFailure::Unauthorized, detail),
+        WriteAttempt::Unknown(detail) => failed(id, ForwardFailure::Unknown, detail),
     }
 }
 
-fn answered(id: u64, Answered { position, verdict }: Answered) -> ForwardAnswer {
+fn answered(id: u64, WriteResult { position, verdict }: WriteResult) -> ForwardAnswer {
     let verdict = Some(verdict);
     ForwardAnswer {
         id,
-        answer: Some(wire::encode_answer(&Answer { position, verdict })),
+        answer: Some(wire::encode_answer(&EntryResult { position, verdict })),
         failure: ForwardFailure::Unspecified.into(),
         detail: String::new(),
     }

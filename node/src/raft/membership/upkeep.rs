@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use confman_replication::membership::{INTERVAL, Replacement, Step};
+use confman_replication::membership::{MembershipAction, RECONCILE_INTERVAL, ReplacementAction};
 use confman_store::types::NodeId;
 use openraft::ChangeMembers;
 use tokio::sync::watch;
@@ -15,7 +15,7 @@ use crate::raft::wire::HelloResponse;
 impl Membership {
     /// Looks after the membership while this node leads, until `stop`.
     pub async fn tend(self, leading: watch::Receiver<bool>, stop: CancellationToken) {
-        let mut ticks = tokio::time::interval(INTERVAL);
+        let mut ticks = tokio::time::interval(RECONCILE_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
             if !*leading.borrow() {
@@ -34,22 +34,22 @@ impl Membership {
         let Some(view) = self.view() else {
             return Ok(());
         };
-        match view.next() {
-            Step::Rest => Ok(()),
-            Step::FinishJoint { voters } => {
+        match view.next_action() {
+            MembershipAction::Rest => Ok(()),
+            MembershipAction::FinishJoint { voters } => {
                 tracing::info!(?voters, "finishing a change of the membership that was left half done");
                 self.submit(&view, ChangeMembers::ReplaceAllVoters(voters)).await
             }
-            Step::Forget { learner } => {
+            MembershipAction::Forget { learner } => {
                 tracing::info!(node = learner, "removing a learner that lost its volume");
                 self.submit(&view, ChangeMembers::RemoveNodes([learner].into())).await
             }
-            Step::Promote { learner, voters } => {
+            MembershipAction::Promote { learner, voters } => {
                 self.check_quorum(&voters).await?;
                 tracing::info!(node = learner, ?voters, "a member has caught up and votes");
                 self.submit(&view, ChangeMembers::ReplaceAllVoters(voters)).await
             }
-            Step::AskSilent { members } => self.replace_lost(&view, members).await,
+            MembershipAction::AskSilent { members } => self.replace_lost(&view, members).await,
         }
     }
 
@@ -59,14 +59,14 @@ impl Membership {
             let Ok(found) = self.who_is_at(view, &address).await else {
                 continue;
             };
-            let replacement = view.replacement(id, found.node_id, found.empty);
+            let replacement = view.plan_replacement(id, found.node_id, found.empty);
             match replacement {
-                Replacement::Member => continue,
-                Replacement::NotEmpty => {
+                ReplacementAction::Member => continue,
+                ReplacementAction::NotEmpty => {
                     self.cannot_take_over(&found, &address);
                     continue;
                 }
-                Replacement::AddLearner | Replacement::RemoveLost => {}
+                ReplacementAction::AddLearner | ReplacementAction::RemoveLost => {}
             }
             tracing::warn!(
                 lost = id,
@@ -74,7 +74,7 @@ impl Membership {
                 address,
                 "a member has lost its volume"
             );
-            return if replacement == Replacement::AddLearner {
+            return if replacement == ReplacementAction::AddLearner {
                 self.add_learner(view, found.node_id, &address).await.map(drop)
             } else {
                 self.submit(view, ChangeMembers::RemoveNodes([id].into())).await

@@ -2,8 +2,8 @@
 //! busier a leader is, the fewer syncs, messages and wake-ups each write costs, and a lone write waits for nobody.
 
 use confman_api::limits;
-use confman_replication::write::Attempt;
-use confman_store::{Answer, EncodedProposal};
+use confman_replication::write::WriteAttempt;
+use confman_store::{EncodedProposal, EntryResult};
 use futures::{StreamExt as _, TryFutureExt as _};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
@@ -13,7 +13,7 @@ use crate::raft::Raft;
 /// A write that waits for its group.
 struct Offered {
     proposal: EncodedProposal,
-    answer: oneshot::Sender<Attempt>,
+    answer: oneshot::Sender<WriteAttempt>,
 }
 
 /// Puts writes into the log in groups, until it is dropped.
@@ -30,11 +30,11 @@ impl GroupCommit {
     }
 
     /// Offers a write at once; the future says what came of it. Writes enter the log in the order in which they were offered.
-    pub(super) fn offer(&self, proposal: EncodedProposal) -> impl Future<Output = Attempt> + Send + use<> {
+    pub(super) fn offer(&self, proposal: EncodedProposal) -> impl Future<Output = WriteAttempt> + Send + use<> {
         let (answer, wait) = oneshot::channel();
         // If nobody takes it, the answer that never comes says so.
         let _ = self.queue.send(Offered { proposal, answer });
-        let stopping = |_| Attempt::Unknown("the node is stopping".to_owned());
+        let stopping = |_| WriteAttempt::Unknown("the node is stopping".to_owned());
         wait.unwrap_or_else(stopping)
     }
 }
@@ -60,7 +60,7 @@ async fn commit(raft: Raft, group: Vec<Offered>) {
         Ok(results) => results,
         Err(fatal) => {
             for answer in answers {
-                let _ = answer.send(Attempt::Unknown(fatal.to_string()));
+                let _ = answer.send(WriteAttempt::Unknown(fatal.to_string()));
             }
             return;
         }
@@ -69,8 +69,8 @@ async fn commit(raft: Raft, group: Vec<Offered>) {
         let Some(result) = results.next().await else {
             return;
         };
-        let attempt = Attempt::of(result, |Answer { position, verdict }| {
-            Attempt::applied(position, verdict)
+        let attempt = WriteAttempt::from_raft_result(result, |EntryResult { position, verdict }| {
+            WriteAttempt::applied(position, verdict)
         });
         // Whoever has given up needs no answer.
         let _ = answer.send(attempt);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{iter_lineage, schema_lineage};
-use confman_schema::Holding;
+use confman_schema::SchemaSet;
 use confman_store::{NamespaceMap, SnapshotView};
 
 use super::{Judge, JudgeError};
@@ -17,7 +17,7 @@ const MOST_NAMESPACES: usize = 1_024;
 
 /// What holds in one namespace.
 pub(super) struct InForce {
-    pub(super) holding: Holding,
+    pub(super) holding: SchemaSet,
     /// Revision of each namespace that a schema is from.
     pub(super) revisions: BTreeMap<NamespacePath, u64>,
     deprecates: bool,
@@ -35,7 +35,7 @@ impl Judge {
     ///
     /// # Errors
     /// A schema cannot be read.
-    pub fn deprecating(&self, namespace: &NamespacePath) -> Result<Holding, JudgeError> {
+    pub fn deprecating(&self, namespace: &NamespacePath) -> Result<SchemaSet, JudgeError> {
         let in_force = match self.known(&self.state.namespaces(), namespace) {
             Some(known) => known,
             None => self.state.read(|view| self.look_up(view, namespace))?,
@@ -43,7 +43,7 @@ impl Judge {
         Ok(if in_force.deprecates {
             in_force.holding.clone()
         } else {
-            Holding::default()
+            SchemaSet::default()
         })
     }
 
@@ -72,7 +72,7 @@ impl Judge {
         let revisions = namespaces.iter().map(|from| (from.path.clone(), from.revision));
         let found = Arc::new(InForce {
             revisions: revisions.collect(),
-            deprecates: holding.deprecates(),
+            deprecates: holding.has_deprecated_keys(),
             holding,
         });
         let mut known = self.known.write();

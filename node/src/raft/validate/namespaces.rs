@@ -12,7 +12,7 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::Command;
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, Violation};
 use confman_core::warning::Warning;
-use confman_schema::{Holding, bounded};
+use confman_schema::{SchemaSet, limit_violations};
 use confman_store::SnapshotView;
 
 use super::plain_secrets::{self, PlainSecret};
@@ -71,7 +71,7 @@ impl Judge {
             let changed = plain.filter(|(key, _)| effect.own().key(key).is_some_and(KeyEffect::changes_value));
             violations.extend(changed.map(|(key, _)| plain_secrets::in_request(key)));
             if !violations.is_empty() {
-                broken.push((request.id.clone(), first.key.clone(), bounded(violations)));
+                broken.push((request.id.clone(), first.key.clone(), limit_violations(violations)));
             }
         }
         Ok(broken)
@@ -82,7 +82,7 @@ impl Judge {
         &self,
         view: &SnapshotView<'_>,
         path: &NamespacePath,
-        holding: &Holding,
+        holding: &SchemaSet,
     ) -> Result<Vec<Violation>, JudgeError> {
         let layers = validated_layers(view, path)?;
         let mut violations = holding.violations(ViewObject::new(self, view).of(layers.iter())?);
@@ -143,11 +143,15 @@ impl Judge {
     }
 
     /// Every schema that holds in `namespace` now.
-    pub fn schemas(&self, namespace: &NamespacePath) -> Result<Holding, JudgeError> {
+    pub fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, JudgeError> {
         self.state.read(|view| self.schemas_in(view, namespace))
     }
 
-    pub(crate) fn schemas_in(&self, view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<Holding, JudgeError> {
+    pub(crate) fn schemas_in(
+        &self,
+        view: &SnapshotView<'_>,
+        namespace: &NamespacePath,
+    ) -> Result<SchemaSet, JudgeError> {
         Ok(self.in_force(view, namespace)?.holding.clone())
     }
 

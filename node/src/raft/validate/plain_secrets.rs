@@ -5,7 +5,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::schema::{KeyRules, Violation};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::warning::Warning;
-use confman_schema::{ENCRYPTED, Holding, at_key};
+use confman_schema::{ENCRYPTED, SchemaSet, key_violation};
 use confman_store::{ReadError, SnapshotView};
 
 /// Versions of one key that are looked at, the newest first.
@@ -25,13 +25,13 @@ fn advice(owner: &NamespacePath, versions: &[u64]) -> String {
 }
 
 pub(super) fn violation(key: &ConfigKey, owner: &NamespacePath, versions: &[u64]) -> Violation {
-    at_key(key.as_str(), ENCRYPTED, advice(owner, versions))
+    key_violation(key.as_str(), ENCRYPTED, advice(owner, versions))
 }
 
 /// The violation by an open request with a plain value, which could not be published any more.
 pub(super) fn in_request(key: &ConfigKey) -> Violation {
     let message = "is a secret, and the request has it in plain text; withdraw it and submit a new value";
-    at_key(key.as_str(), ENCRYPTED, message.to_owned())
+    key_violation(key.as_str(), ENCRYPTED, message.to_owned())
 }
 
 /// An encrypted key whose effective value is plain.
@@ -58,7 +58,7 @@ impl PlainSecret {
 pub(super) fn unprotected(
     state: &SnapshotView<'_>,
     layers: &[NamespacePath],
-    holding: &Holding,
+    holding: &SchemaSet,
     is_wanted: fn(&KeyRules) -> bool,
 ) -> Result<Vec<(NamespacePath, ConfigKey)>, ReadError> {
     let mut found = Vec::new();
@@ -81,7 +81,7 @@ pub(super) fn unprotected(
 pub(super) fn find(
     state: &SnapshotView<'_>,
     layers: &[NamespacePath],
-    holding: &Holding,
+    holding: &SchemaSet,
 ) -> Result<Vec<PlainSecret>, ReadError> {
     let found = unprotected(state, layers, holding, |rules| rules.encrypted)?;
     let described = found.into_iter().take(Warning::MAX_LISTED).map(|(owner, key)| {

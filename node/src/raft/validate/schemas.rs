@@ -26,7 +26,7 @@ impl Judge {
     /// The schema in `text`, if this cluster may use it. In a hurry it must be compiled already.
     pub(super) fn compiled(&self, view: &SnapshotView<'_>, text: &str) -> Result<Arc<CompiledSchema>, JudgeError> {
         let schema = if self.is_hurried {
-            let ready = self.schemas.ready(Digest::of(text.as_bytes()));
+            let ready = self.schemas.get_cached(Digest::of(text.as_bytes()));
             ready.ok_or(JudgeError::TakesLong)?.map_err(|error| invalid(&error))?
         } else {
             compile_with_references(&self.schemas, view, text)??
@@ -76,7 +76,7 @@ pub fn compile_with_references(
     text: &str,
 ) -> Result<Result<Arc<CompiledSchema>, Rejection>, ReadError> {
     let digest = Digest::of(text.as_bytes());
-    if let Some(ready) = cache.ready(digest) {
+    if let Some(ready) = cache.get_cached(digest) {
         return Ok(ready.map_err(|error| invalid(&error)));
     }
     // Release 0.1.0 accepts such a `$ref` where it is data, as in `examples`, and that schema needs no stored one.

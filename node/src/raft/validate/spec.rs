@@ -9,7 +9,7 @@ use confman_core::publish_request::{KeyChangeRef, Operation, RequestSpec};
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
-use confman_schema::Holding;
+use confman_schema::SchemaSet;
 use confman_store::{ReadError, SnapshotView};
 
 use super::verdict::validates_effective_views;
@@ -71,7 +71,7 @@ impl Judge {
         if let Some(verdict) = verdict.as_mut().filter(|verdict| verdict.views.is_none()) {
             // An undo is void once one of its keys has another version. Before cluster version 3 it may change immutable keys.
             verdict.live_version = None;
-            verdict.violations.retain(|it| !Holding::is_about_the_change(it));
+            verdict.violations.retain(|it| !SchemaSet::is_transition_violation(it));
         }
         Ok(verdict)
     }

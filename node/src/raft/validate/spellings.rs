@@ -11,7 +11,7 @@ use confman_core::effect::{Edit, Effect, may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use confman_formats::spring::{ChangedProperties, FinalLocks};
-use confman_store::{LiveRange, ReadError, Room, SnapshotView};
+use confman_store::{LiveRange, PageBudget, ReadError, SnapshotView};
 
 use super::violations::check_deadline;
 use super::{Judge, JudgeError};
@@ -130,7 +130,7 @@ impl Judge {
                 prefix: "",
                 after: after.as_ref(),
             };
-            let next = state.live_versions(range, &mut Room::for_items(super::MOST_KEYS), |version| {
+            let next = state.live_versions(range, &mut PageBudget::for_items(super::MOST_KEYS), |version| {
                 if let Some(value) = version.value.as_ref().filter(|_| !overrides) {
                     // Other values are one property, whatever they contain.
                     let value = if may_merge(&version.key, value) {

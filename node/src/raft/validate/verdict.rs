@@ -11,7 +11,7 @@ use confman_core::namespace::ConfigNamespace;
 use confman_core::schema::KeyRules;
 use confman_core::state::StateView as _;
 use confman_core::verdict::{OverrideImpact, ReadSet, ValidatedViews, Verdict};
-use confman_schema::{Holding, NamespaceObject};
+use confman_schema::{NamespaceObject, SchemaSet};
 use confman_store::SnapshotView;
 
 use super::view_schemas::ViewSchemas;
@@ -150,7 +150,7 @@ impl Judge {
     /// other's verdicts.
     fn is_valid_anywhere(
         &self,
-        holding: &Holding,
+        holding: &SchemaSet,
         namespace: &NamespacePath,
         edit: &Edit<'_>,
     ) -> Result<bool, JudgeError> {
@@ -159,9 +159,9 @@ impl Judge {
         let ([(key, Some(value))], true) = (values.as_slice(), holding.is_property_only()) else {
             return Ok(false);
         };
-        let after = NamespaceObject::default().after(key, Some(self.held(namespace, key, value)));
+        let after = NamespaceObject::default().with_change(key, Some(self.held(namespace, key, value)));
         self.check_quick(holding, &after)?;
-        Ok(holding.allows_from_anything(&after, key))
+        Ok(holding.is_valid_for_any_previous(&after, key))
     }
 }
 

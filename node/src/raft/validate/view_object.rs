@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::outcome::Rejection;
-use confman_schema::{Held, NamespaceObject};
-use confman_store::{LiveRange, Room, SnapshotView};
+use confman_schema::{NamespaceObject, SchemaValue};
+use confman_store::{LiveRange, PageBudget, SnapshotView};
 
 use super::{FEW_KEYS, Judge, JudgeError, MOST_KEYS};
 
@@ -16,7 +16,7 @@ use super::{FEW_KEYS, Judge, JudgeError, MOST_KEYS};
 struct Layer {
     namespace: NamespacePath,
     /// What each key held before.
-    replaced: Vec<(ConfigKey, Option<Held>)>,
+    replaced: Vec<(ConfigKey, Option<SchemaValue>)>,
     /// Read only once another layer goes on top.
     final_keys: Option<BTreeSet<ConfigKey>>,
 }
@@ -65,7 +65,7 @@ impl<'a, 'v> ViewObject<'a, 'v> {
             prefix: "",
             after: None,
         };
-        let mut room = Room::for_items(if self.judge.is_hurried { FEW_KEYS } else { MOST_KEYS });
+        let mut room = PageBudget::for_items(if self.judge.is_hurried { FEW_KEYS } else { MOST_KEYS });
         let mut replaced = Vec::new();
         let more = self.state.live_versions(range, &mut room, |version| {
             let mut finals = self.layers.iter().filter_map(|layer| layer.final_keys.as_ref());
@@ -90,7 +90,7 @@ impl<'a, 'v> ViewObject<'a, 'v> {
                 detail: format!(
                     "a namespace of the effective view has more than {MOST_KEYS} keys or {} bytes, too much for a schema \
                      about all of them",
-                    Room::BYTES
+                    PageBudget::BYTES
                 ),
             })?,
         }

@@ -8,7 +8,7 @@ use confman_core::effect::{Effect, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, SchemaBinding, SchemaReference};
 use confman_core::schema::KeyRules;
-use confman_schema::{CompiledSchema, Holding};
+use confman_schema::{CompiledSchema, SchemaSet};
 use confman_store::SnapshotView;
 
 use super::{Judge, JudgeError, own_text};
@@ -22,7 +22,7 @@ enum Binding<'e> {
 
 pub(super) struct ViewSchemas<'e> {
     /// The distinct sets.
-    sets: Vec<Holding>,
+    sets: Vec<SchemaSet>,
     /// For each of [`Effect::views`], its index in `sets`.
     of_views: Vec<(&'e ViewEffect, usize)>,
     /// The namespaces that bind a schema which relates keys to each other.
@@ -61,7 +61,7 @@ impl<'e> ViewSchemas<'e> {
             }
             let set = *by_members.entry(members).or_insert_with_key(|members: &Vec<usize>| {
                 let members = members.iter().filter_map(|index| compiled.get(*index).cloned());
-                schemas.sets.push(Holding::new(members.collect()));
+                schemas.sets.push(SchemaSet::new(members.collect()));
                 schemas.sets.len() - 1
             });
             schemas.of_views.push((view, set));
@@ -70,7 +70,7 @@ impl<'e> ViewSchemas<'e> {
     }
 
     /// Each view with its schemas, and a number that is the same for views with the same schemas.
-    pub(super) fn views(&self) -> impl Iterator<Item = (&'e ViewEffect, &Holding, usize)> {
+    pub(super) fn views(&self) -> impl Iterator<Item = (&'e ViewEffect, &SchemaSet, usize)> {
         let views = self.of_views.iter();
         views.filter_map(|(view, set)| Some((*view, self.sets.get(*set)?, *set)))
     }

@@ -10,7 +10,7 @@ use confman_core::outcome::Rejection;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, Violation};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
-use confman_schema::{DEPRECATED, ENCRYPTED, Held, Holding, IMMUTABLE, NamespaceObject, bounded};
+use confman_schema::{DEPRECATED, ENCRYPTED, IMMUTABLE, NamespaceObject, SchemaSet, SchemaValue, limit_violations};
 use confman_store::SnapshotView;
 
 use super::plain_secrets;
@@ -42,7 +42,7 @@ pub(super) struct Found {
 /// A value that a view shows before or after the edit.
 #[derive(Clone)]
 struct Shown {
-    held: Held,
+    held: SchemaValue,
     /// It is stored, and neither encrypted nor a reference.
     is_plain: bool,
 }
@@ -113,7 +113,7 @@ impl<'a, 'v> Validator<'a, 'v> {
         let own = own.unwrap_or_default();
         let room = own.len() < confman_core::schema::MAX_VIOLATIONS;
         found.violations = if room {
-            bounded([own, found.violations].concat())
+            limit_violations([own, found.violations].concat())
         } else {
             own
         };
@@ -127,7 +127,7 @@ impl<'a, 'v> Validator<'a, 'v> {
             && written.any(|key| confman_core::json::pointer_token(key.key().as_str()) == violation.pointer)
     }
 
-    fn of_view(&mut self, view: &'a ViewEffect, holding: &Holding) -> Result<Vec<Violation>, JudgeError> {
+    fn of_view(&mut self, view: &'a ViewEffect, holding: &SchemaSet) -> Result<Vec<Violation>, JudgeError> {
         if holding.is_empty() {
             return Ok(Vec::new());
         }
@@ -147,7 +147,9 @@ impl<'a, 'v> Validator<'a, 'v> {
             return Ok(violations);
         }
         let keys: Vec<_> = before.iter().map(|(key, _)| *key).collect();
-        let only = |values: &[(&ConfigKey, Option<Held>)]| NamespaceObject::default().after_all(values.iter().cloned());
+        let only = |values: &[(&ConfigKey, Option<SchemaValue>)]| {
+            NamespaceObject::default().with_changes(values.iter().cloned())
+        };
         let (only_before, only_after) = (only(&before), only(&after));
         if holding.is_property_only() {
             violations.extend(self.judge.new_violations(holding, &only_before, &only_after, &keys)?);
@@ -159,10 +161,10 @@ impl<'a, 'v> Validator<'a, 'v> {
         self.judge.check_quick(holding, whole)?;
         // Most changes are valid, and then the view before is not needed.
         violations.extend(if holding.violations(whole).is_empty() {
-            bounded(holding.transition_violations(&only_before, &only_after, keys))
+            limit_violations(holding.transition_violations(&only_before, &only_after, keys))
         } else {
             self.judge
-                .new_violations(holding, &whole.after_all(before), whole, &keys)?
+                .new_violations(holding, &whole.with_changes(before), whole, &keys)?
         });
         for (key, held) in stored {
             whole.replace(key, held);
@@ -204,14 +206,14 @@ impl<'a, 'v> Validator<'a, 'v> {
 impl Judge {
     fn new_violations(
         &self,
-        holding: &Holding,
+        holding: &SchemaSet,
         before: &NamespaceObject,
         after: &NamespaceObject,
         keys: &[&ConfigKey],
     ) -> Result<Vec<Violation>, JudgeError> {
         self.check_quick(holding, after)?;
         self.check_quick(holding, before)?;
-        Ok(holding.judge_all(before, after, keys.iter().copied()))
+        Ok(holding.validate_changes(before, after, keys.iter().copied()))
     }
 }
 

@@ -4,7 +4,7 @@ use std::ops::Bound;
 
 use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
-use confman_store::{AuditPosition, AuditRange, Order, Page, ReadError, SnapshotView, Take};
+use confman_store::{AuditPosition, AuditRange, FilterAction, Order, Page, ReadError, SnapshotView};
 
 /// Up to `limit` events of `namespace` and those below it, oldest first.
 pub(super) fn events(
@@ -20,7 +20,7 @@ pub(super) fn events(
         limit,
         walk: limit,
     };
-    view.audit_below(namespace, range, |_| Take::Keep)
+    view.audit_below(namespace, range, |_| FilterAction::Keep)
 }
 
 /// Last applied log index.

@@ -10,7 +10,7 @@ use confman_core::ids::{LogPosition, NamespacePath, Timestamp};
 use confman_core::proposal::{Command, RecordDelivery};
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, DeliveryResult, WebhookTarget};
-use confman_store::{AuditPosition, AuditRange, Order, ReadError, SnapshotView, StateReader, Take};
+use confman_store::{AuditPosition, AuditRange, FilterAction, Order, ReadError, SnapshotView, StateReader};
 use tokio::sync::watch;
 
 use super::lanes::{Target, target_of};
@@ -167,7 +167,7 @@ impl Outbox {
         };
         let page = self
             .state
-            .read(|view| view.audit_below(&NamespacePath::root(), range, |_| Take::Keep))?;
+            .read(|view| view.audit_below(&NamespacePath::root(), range, |_| FilterAction::Keep))?;
         page.items.into_iter().next().ok_or_else(missing)
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_replication::progress::heard_ago;
+use confman_replication::progress::time_since_last_response;
 use confman_store::TypeConfig;
 use confman_store::types::LogId;
 use openraft::async_runtime::WatchReceiver as _;
@@ -126,7 +126,8 @@ fn voters_heard(metrics: &Snapshot<TypeConfig>) -> usize {
     if !metrics.state.is_leader() {
         return 0;
     }
-    let heard = |id: &u64| *id == metrics.id || heard_ago(metrics, *id).is_some_and(|ago| ago <= HEARD_WITHIN);
+    let heard =
+        |id: &u64| *id == metrics.id || time_since_last_response(metrics, *id).is_some_and(|ago| ago <= HEARD_WITHIN);
     metrics.membership_config.voter_ids().filter(heard).count()
 }
 

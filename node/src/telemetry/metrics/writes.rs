@@ -6,7 +6,7 @@ use std::time::Duration;
 use confman_api::limits;
 use confman_core::audit::AuditAction;
 use confman_core::proposal::Command;
-use confman_replication::write::{Answered, ProposeError};
+use confman_replication::write::{ProposeError, WriteResult};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
@@ -97,12 +97,12 @@ impl super::Metrics {
     pub fn proposed(
         &self,
         command: &'static str,
-        result: &Result<Answered, ProposeError>,
+        result: &Result<WriteResult, ProposeError>,
         took: Duration,
     ) -> &'static str {
         let word = match result {
-            Ok(Answered { verdict: Ok(_), .. }) => "accepted",
-            Ok(Answered {
+            Ok(WriteResult { verdict: Ok(_), .. }) => "accepted",
+            Ok(WriteResult {
                 verdict: Err(rejection),
                 ..
             }) => {

@@ -82,13 +82,13 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         ("put-entry", conditional_put),
     ];
     commands.extend(key_commands());
-    commands.extend(governing_commands());
-    commands.extend(own_commands());
-    commands.extend(undo_and_time_commands());
+    commands.extend(governance_commands());
+    commands.extend(internal_commands());
+    commands.extend(undo_and_schedule_commands());
     commands
 }
 
-fn undo_and_time_commands() -> Vec<(&'static str, Command)> {
+fn undo_and_schedule_commands() -> Vec<(&'static str, Command)> {
     let frozen = DeclareNamespace {
         settings: frozen_settings(),
         ..declare_namespace()
@@ -166,7 +166,7 @@ fn submit_request() -> SubmitRequest {
 
 /// A file name and a sample of every command about a key and its requests that comes over HTTP.
 fn key_commands() -> Vec<(&'static str, Command)> {
-    let (namespace, at) = (path("/teams/payments"), key("MAX_RETRIES"));
+    let (namespace, config_key) = (path("/teams/payments"), key("MAX_RETRIES"));
     let expected = Precondition::Digest(digest(4));
     let authenticated = AuthenticatedReview {
         actor: actor(),
@@ -179,7 +179,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
             Command::DeleteEntry(DeleteEntry {
                 actor: actor(),
                 namespace: namespace.clone(),
-                key: at.clone(),
+                key: config_key.clone(),
                 expected,
                 verdict: Some(verdict()),
             }),
@@ -189,7 +189,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
             Command::PutDraft(PutDraft {
                 actor: actor(),
                 namespace: namespace.clone(),
-                key: at.clone(),
+                key: config_key.clone(),
                 value: text_value("five"),
                 expected,
                 verdict: None,
@@ -200,7 +200,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
             Command::DeleteDraft(DeleteDraft {
                 actor: actor(),
                 namespace: namespace.clone(),
-                key: at.clone(),
+                key: config_key.clone(),
                 expected: Precondition::Present,
             }),
         ),
@@ -234,7 +234,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
             Command::RollBackEntry(RollBackEntry {
                 actor: actor(),
                 namespace: namespace.clone(),
-                key: at.clone(),
+                key: config_key.clone(),
                 to_version: 3,
                 comment: Some("back".to_owned()),
                 verdict: None,
@@ -244,8 +244,8 @@ fn key_commands() -> Vec<(&'static str, Command)> {
 }
 
 /// A file name and a sample of every command about namespaces, schemas, logins and bookkeeping.
-fn governing_commands() -> Vec<(&'static str, Command)> {
-    let (namespace, at) = (path("/teams/payments"), key("MAX_RETRIES"));
+fn governance_commands() -> Vec<(&'static str, Command)> {
+    let (namespace, config_key) = (path("/teams/payments"), key("MAX_RETRIES"));
     vec![
         (
             "put-namespace",
@@ -269,7 +269,7 @@ fn governing_commands() -> Vec<(&'static str, Command)> {
             Command::DescribeEntry(DescribeEntry {
                 actor: actor(),
                 namespace: namespace.clone(),
-                key: at,
+                key: config_key,
                 meta: meta(),
                 expected: Precondition::Digest(digest(4)),
                 verdict: None,
@@ -345,7 +345,7 @@ fn governing_commands() -> Vec<(&'static str, Command)> {
 }
 
 /// What nodes write by themselves, or what nobody runs as a command.
-fn own_commands() -> Vec<(&'static str, Command)> {
+fn internal_commands() -> Vec<(&'static str, Command)> {
     vec![
         (
             "record-delivery",

@@ -152,9 +152,9 @@ fn webhook() -> WebhookTarget {
     }
 }
 
-pub fn namespace(at: &str) -> ConfigNamespace {
+pub fn namespace(namespace_path: &str) -> ConfigNamespace {
     ConfigNamespace {
-        path: path(at),
+        path: path(namespace_path),
         claim: Some(claim()),
         settings: settings(),
         governance_stamp: Some(digest(1)),

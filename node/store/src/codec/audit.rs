@@ -4,7 +4,7 @@ use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, Audi
 use confman_core::publish_request::{Operation, RequestState};
 
 use super::field::{
-    Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, repeated, required, small, tags, time,
+    Tagged, digest, digest_bytes, id, narrow_u8, optional, optional_digest, optional_id, repeated, required, tags, time,
 };
 use super::proto::{
     AuditActorBody, AuditChangeBody, AuditEventBody, AuditHeadBody, AuditResourceBody, AuditWorkflowBody, TermsBody,
@@ -127,7 +127,7 @@ impl From<&AuditWorkflow> for AuditWorkflowBody {
             to_version: *to_version,
             set_size: *set_size,
             set_position: *set_position,
-            terms: TermsBody::of(*terms),
+            terms: TermsBody::from_terms(*terms),
         }
     }
 }
@@ -144,12 +144,12 @@ impl TryFrom<AuditWorkflowBody> for AuditWorkflow {
             to_version: body.to_version,
             required_approvals: body
                 .required_approvals
-                .map(|approvals| small(approvals, "event.workflow.requiredApprovals"))
+                .map(|approvals| narrow_u8(approvals, "event.workflow.requiredApprovals"))
                 .transpose()?,
             contributors: repeated(body.contributors)?,
             set_size: body.set_size,
             set_position: body.set_position,
-            terms: TermsBody::read(body.terms),
+            terms: TermsBody::decode_terms(body.terms),
         })
     }
 }

@@ -5,7 +5,7 @@ use confman_core::identity::Identity;
 use confman_core::ids::{RequestId, Timestamp};
 
 use super::document::read_optional;
-use super::field::{digest_bytes, id, optional_digest, optional_id, parsed, time};
+use super::field::{digest_bytes, id, map_field_error, optional_digest, optional_id, time};
 use super::proto::{ClusterRecordBody, DocumentBody, NonceUseBody, StampKeyBody};
 use super::{CodecError, Kind, Record};
 
@@ -33,10 +33,10 @@ impl Record for ClusterRecord {
             kubernetes_namespace: kubernetes_namespace.clone(),
             name: name.clone(),
             initialised_at: initialised_at.as_millis(),
-            identity: (*identity != Identity::default()).then(|| DocumentBody::of(identity)),
-            recoveries: recoveries.iter().map(DocumentBody::of).collect(),
+            identity: (*identity != Identity::default()).then(|| DocumentBody::from_value(identity)),
+            recoveries: recoveries.iter().map(DocumentBody::from_value).collect(),
             version: (*version != FIRST_VERSION).then(|| (*version).into()),
-            delegations: (!delegations.is_empty()).then(|| DocumentBody::of(delegations)),
+            delegations: (!delegations.is_empty()).then(|| DocumentBody::from_value(delegations)),
             governance_stamp: governance_stamp.map(digest_bytes),
             governance_request: governance_request.as_ref().map(ToString::to_string),
             identity_set_at: identity_set_at.map(Timestamp::as_millis),
@@ -56,7 +56,7 @@ impl Record for ClusterRecord {
                 .iter()
                 .map(|recovery| recovery.read("cluster.recoveries"))
                 .collect::<Result<_, _>>()?,
-            version: parsed(
+            version: map_field_error(
                 u16::try_from(body.version.unwrap_or(FIRST_VERSION.into())),
                 "cluster.version",
             )?,
@@ -64,7 +64,7 @@ impl Record for ClusterRecord {
             governance_stamp: optional_digest(body.governance_stamp.as_deref(), "cluster.governanceStamp")?,
             governance_request: optional_id(body.governance_request.as_deref(), "cluster.governanceRequest")?,
             identity_set_at: body.identity_set_at.map(time),
-            initial_version: parsed(
+            initial_version: map_field_error(
                 body.initial_version.map(u16::try_from).transpose(),
                 "cluster.initialVersion",
             )?,

@@ -35,8 +35,8 @@ impl From<&InitialiseCluster> for InitialiseClusterBody {
             root_admins: root_admins.iter().map(Into::into).collect(),
             workflow: Some((*workflow).into()),
             stamp_key: stamp_key.as_ref().map(Record::to_body),
-            identity: (*identity != Identity::default()).then(|| DocumentBody::of(identity)),
-            delegations: (!delegations.is_empty()).then(|| DocumentBody::of(delegations)),
+            identity: (*identity != Identity::default()).then(|| DocumentBody::from_value(identity)),
+            delegations: (!delegations.is_empty()).then(|| DocumentBody::from_value(delegations)),
             history_retention: history_retention.map(Into::into),
             initial_version: initial_version.map(u32::from),
         }
@@ -56,7 +56,7 @@ impl TryFrom<InitialiseClusterBody> for InitialiseCluster {
             stamp_key: body.stamp_key.map(Record::from_body).transpose()?,
             identity: read_optional(body.identity.as_ref(), "initialise.identity")?.unwrap_or_default(),
             delegations: read_optional(body.delegations.as_ref(), "initialise.delegations")?.unwrap_or_default(),
-            initial_version: super::field::parsed(
+            initial_version: super::field::map_field_error(
                 body.initial_version.map(u16::try_from).transpose(),
                 "initialise.initialVersion",
             )?,

@@ -11,7 +11,7 @@ use super::proto::DocumentBody;
 
 impl DocumentBody {
     /// The body of `value`.
-    pub(super) fn of(value: &impl Serialize) -> Self {
+    pub(super) fn from_value(value: &impl Serialize) -> Self {
         Self {
             json: confman_core::canonical_json::canonical_json(value),
         }
@@ -19,7 +19,7 @@ impl DocumentBody {
 
     /// The value.
     pub(super) fn read<T: DeserializeOwned>(&self, field: &'static str) -> Result<T, CodecError> {
-        super::field::parsed(serde_json::from_str(&self.json), field)
+        super::field::map_field_error(serde_json::from_str(&self.json), field)
     }
 }
 

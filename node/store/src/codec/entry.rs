@@ -5,7 +5,8 @@ use confman_core::value::{ConfigValue, Protection, ValueType};
 
 use super::document::read_optional;
 use super::field::{
-    Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, parsed, repeated, required, tags, time,
+    Tagged, digest, digest_bytes, id, map_field_error, optional, optional_digest, optional_id, repeated, required,
+    tags, time,
 };
 use super::proto::{ConfigEntryBody, DocumentBody, ProtectionBody, ValueBody, VersionBody};
 use super::{CodecError, Kind, Record};
@@ -56,7 +57,7 @@ impl TryFrom<ValueBody> for ConfigValue {
             body.canonical,
             optional(body.protection)?,
         );
-        parsed(parts, "value.canonical")
+        map_field_error(parts, "value.canonical")
     }
 }
 
@@ -80,7 +81,7 @@ impl Record for ConfigEntry {
             live: *live,
             last_version: *last_version,
             oldest_version: *oldest_version,
-            meta: (*meta != EntryMeta::default()).then(|| DocumentBody::of(meta)),
+            meta: (*meta != EntryMeta::default()).then(|| DocumentBody::from_value(meta)),
             rotation_noted: *rotation_noted,
         }
     }

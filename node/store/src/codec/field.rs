@@ -15,7 +15,10 @@ pub(super) fn required<T>(value: Option<T>, field: &'static str) -> Result<T, Co
 }
 
 /// `value` converted, or an error that names `field`.
-pub(super) fn parsed<T, E: std::fmt::Display>(result: Result<T, E>, field: &'static str) -> Result<T, CodecError> {
+pub(super) fn map_field_error<T, E: std::fmt::Display>(
+    result: Result<T, E>,
+    field: &'static str,
+) -> Result<T, CodecError> {
     result.map_err(|error| CodecError::Field {
         field,
         detail: error.to_string(),
@@ -53,7 +56,7 @@ text_id!(NamespacePath, ConfigKey, ClusterId, RequestId);
 
 /// Parses an id field.
 pub(super) fn id<T: TextId>(text: &str, field: &'static str) -> Result<T, CodecError> {
-    parsed(T::parse_text(text), field)
+    map_field_error(T::parse_text(text), field)
 }
 
 /// Parses an optional id field.
@@ -86,8 +89,8 @@ pub(super) fn time(millis: i64) -> Timestamp {
 }
 
 /// A `u8` field, which protobuf carries as `u32`.
-pub(super) fn small(value: u32, field: &'static str) -> Result<u8, CodecError> {
-    parsed(u8::try_from(value), field)
+pub(super) fn narrow_u8(value: u32, field: &'static str) -> Result<u8, CodecError> {
+    map_field_error(u8::try_from(value), field)
 }
 
 impl From<LogPosition> for PositionBody {

@@ -46,7 +46,7 @@ pub struct InlineLiveRow(Bytes);
 
 impl InlineLiveRow {
     /// Of the bytes of an encoded [`Version`].
-    pub fn of(version: &[u8]) -> Self {
+    pub fn from_encoded_version(version: &[u8]) -> Self {
         Self(Bytes::copy_from_slice(version.get(HEADER_BYTES..).unwrap_or_default()))
     }
 }
@@ -144,14 +144,14 @@ mod tests {
     use crate::codec::{decode_slice, encode};
 
     #[test]
-    fn a_live_row_is_the_same_whether_made_of_a_version_or_of_its_record() {
+    fn inline_row_from_bytes_matches_normal_encoding() {
         let version = samples::version("/a", "key", 7, "value");
-        let row = encode(&InlineLiveRow::of(&encode(&version)));
+        let row = encode(&InlineLiveRow::from_encoded_version(&encode(&version)));
         assert_eq!(row, encode(&LiveRow::Inline(Box::new(version))));
     }
 
     #[test]
-    fn the_head_of_a_row_is_that_of_its_version() {
+    fn row_head_matches_version_head() {
         let version = samples::version("/a", "key", 7, "value");
         let row = encode(&LiveRow::Inline(Box::new(version.clone())));
         assert_eq!(decode_slice(&row), Ok(LiveRowHead::Inline(version.head())));

@@ -9,7 +9,7 @@ use confman_core::namespace::{
 
 use super::document::read_optional;
 use super::field::{
-    Tagged, digest_bytes, id, optional, optional_digest, optional_id, repeated, required, small, tags, time,
+    Tagged, digest_bytes, id, narrow_u8, optional, optional_digest, optional_id, repeated, required, tags, time,
 };
 use super::proto::{
     ChannelsBody, ClaimBody, ClaimedPathBody, ConfigNamespaceBody, DocumentBody, GovernanceBody, RetentionBody,
@@ -67,13 +67,13 @@ impl TryFrom<WorkflowBody> for Workflow {
     fn try_from(body: WorkflowBody) -> Result<Self, CodecError> {
         Ok(Self {
             require_approval: body.require_approval,
-            min_approvers: small(body.min_approvers, "workflow.minApprovers")?,
+            min_approvers: narrow_u8(body.min_approvers, "workflow.minApprovers")?,
             publish: body.publish.map(PublishMode::from_tag).transpose()?,
             rollback: body.rollback.map(RollbackMode::from_tag).transpose()?,
             channels: body
                 .channels
                 .map(|ChannelsBody { kubernetes, http }| Channels { kubernetes, http }),
-            max_keys_per_request: super::field::parsed(
+            max_keys_per_request: super::field::map_field_error(
                 body.max_keys_per_request.map(u16::try_from).transpose(),
                 "workflow.maxKeysPerRequest",
             )?,
@@ -131,10 +131,10 @@ impl From<&Governance> for GovernanceBody {
             inherit: *inherit,
             roles: roles.collect(),
             workflow: workflow.map(Into::into),
-            schema: schema.as_ref().map(DocumentBody::of),
+            schema: schema.as_ref().map(DocumentBody::from_value),
             history_retention: history_retention.map(Into::into),
             goes_with_object: *goes_with_object,
-            freeze: freeze.as_ref().map(DocumentBody::of),
+            freeze: freeze.as_ref().map(DocumentBody::from_value),
         }
     }
 }
@@ -173,7 +173,7 @@ impl From<&NamespaceSettings> for SettingsBody {
             description: description.clone(),
             governance: Some(governance.into()),
             labels: labels.clone(),
-            webhooks: webhooks.iter().map(DocumentBody::of).collect(),
+            webhooks: webhooks.iter().map(DocumentBody::from_value).collect(),
         }
     }
 }

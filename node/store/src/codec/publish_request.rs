@@ -8,7 +8,7 @@ use confman_core::publish_request::{
 
 use super::document::read_optional;
 use super::field::{
-    Tagged, digest, digest_bytes, id, optional, optional_digest, optional_id, repeated, required, small, tags, time,
+    Tagged, digest, digest_bytes, id, narrow_u8, optional, optional_digest, optional_id, repeated, required, tags, time,
 };
 use super::proto::{
     AppliedSpecBody, DocumentBody, KeyChangeBody, KeyStateBody, PublishRequestBody, RequestObjectBody, RequestSpecBody,
@@ -28,7 +28,7 @@ tags!(
 
 impl TermsBody {
     /// None for empty terms, so that a record without them keeps its bytes.
-    pub(super) fn of(terms: Terms) -> Option<Self> {
+    pub(super) fn from_terms(terms: Terms) -> Option<Self> {
         let Terms {
             undo_window,
             auto_undo,
@@ -41,7 +41,7 @@ impl TermsBody {
         })
     }
 
-    pub(super) fn read(body: Option<Self>) -> Terms {
+    pub(super) fn decode_terms(body: Option<Self>) -> Terms {
         body.map_or_else(Terms::default, |body| Terms {
             undo_window: body.undo_window.map(Period::from_secs),
             auto_undo: body.auto_undo,
@@ -77,7 +77,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             to_version: *to_version,
             draft: draft.map(digest_bytes),
             more: more.iter().map(Into::into).collect(),
-            terms: TermsBody::of(*terms),
+            terms: TermsBody::from_terms(*terms),
             expected_revision: *expected_revision,
         }
     }
@@ -97,7 +97,7 @@ impl TryFrom<RequestSpecBody> for RequestSpec {
             to_version: body.to_version,
             draft: optional_digest(body.draft.as_deref(), "spec.draft")?,
             more: repeated(body.more)?,
-            terms: TermsBody::read(body.terms),
+            terms: TermsBody::decode_terms(body.terms),
             expected_revision: body.expected_revision,
         })
     }
@@ -264,7 +264,7 @@ impl Record for PublishRequest {
         } = self;
         let (spec, governance) = match subject {
             Subject::Key(spec) => (Some(spec.into()), None),
-            Subject::Governance(change) => (None, Some(DocumentBody::of(change.as_ref()))),
+            Subject::Governance(change) => (None, Some(DocumentBody::from_value(change.as_ref()))),
         };
         PublishRequestBody {
             id: id.to_string(),
@@ -286,10 +286,10 @@ impl Record for PublishRequest {
             value: value.as_ref().map(Into::into),
             waits_for_publisher: *waits_for_publisher,
             key_states: key_states.iter().map(Into::into).collect(),
-            terms: TermsBody::of(*terms),
+            terms: TermsBody::from_terms(*terms),
             is_held: *is_held,
-            undone: undone.as_ref().map(DocumentBody::of),
-            inheritance: inheritance.as_ref().map(DocumentBody::of),
+            undone: undone.as_ref().map(DocumentBody::from_value),
+            inheritance: inheritance.as_ref().map(DocumentBody::from_value),
         }
     }
 
@@ -310,7 +310,7 @@ impl Record for PublishRequest {
             base_version: body.base_version,
             requested_by: required(body.requested_by, "request.requestedBy")?.try_into()?,
             contributors: repeated(body.contributors)?,
-            required_approvals: small(body.required_approvals, "request.requiredApprovals")?,
+            required_approvals: narrow_u8(body.required_approvals, "request.requiredApprovals")?,
             state: RequestState::from_tag(body.state)?,
             steps: repeated(body.steps)?,
             published_version: body.published_version,
@@ -318,7 +318,7 @@ impl Record for PublishRequest {
             is_sensitive: body.is_sensitive,
             waits_for_publisher: body.waits_for_publisher,
             key_states: repeated(body.key_states)?,
-            terms: TermsBody::read(body.terms),
+            terms: TermsBody::decode_terms(body.terms),
             is_held: body.is_held,
             undone: read_optional(body.undone.as_ref(), "request.undone")?,
             inheritance: read_optional(body.inheritance.as_ref(), "request.inheritance")?,

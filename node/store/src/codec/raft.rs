@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use openraft::EntryPayload;
 
-use super::field::{parsed, required};
+use super::field::{map_field_error, required};
 use super::proto::entry_body::Payload as PayloadBody;
 use super::proto::{
     EntryBody, FloorBody, LogIdBody, MemberBody, MembershipBody, StoredMembershipBody, VoteBody, VotersBody,
@@ -112,7 +112,7 @@ impl TryFrom<MembershipBody> for Membership {
             .into_iter()
             .map(|MemberBody { node_id, address }| (node_id, Member { address }))
             .collect();
-        parsed(Self::new(configs, members), "membership")
+        map_field_error(Self::new(configs, members), "membership")
     }
 }
 

@@ -16,7 +16,7 @@ macro_rules! documents {
             type Body = DocumentBody;
 
             fn to_body(&self) -> DocumentBody {
-                DocumentBody::of(self)
+                DocumentBody::from_value(self)
             }
 
             fn from_body(body: DocumentBody) -> Result<Self, CodecError> {

@@ -20,20 +20,20 @@ impl From<&Verdict> for VerdictBody {
             warnings,
             views,
         } = verdict;
-        let holding = namespaces.iter().map(|(namespace, revision)| HoldingBody {
+        let revisions = namespaces.iter().map(|(namespace, revision)| HoldingBody {
             namespace: namespace.to_string(),
             revision: *revision,
         });
         Self {
-            namespaces: holding.collect(),
+            namespaces: revisions.collect(),
             content_revision: *content_revision,
             live_version: live_version.unwrap_or(0),
             ignores_live_version: live_version.is_none(),
-            rules: (*rules != KeyRules::default()).then(|| DocumentBody::of(rules)),
-            key_rules: (!key_rules.is_empty()).then(|| DocumentBody::of(key_rules)),
-            violations: violations.iter().map(DocumentBody::of).collect(),
-            warnings: warnings.as_ref().map(DocumentBody::of),
-            views: views.as_ref().map(DocumentBody::of),
+            rules: (*rules != KeyRules::default()).then(|| DocumentBody::from_value(rules)),
+            key_rules: (!key_rules.is_empty()).then(|| DocumentBody::from_value(key_rules)),
+            violations: violations.iter().map(DocumentBody::from_value).collect(),
+            warnings: warnings.as_ref().map(DocumentBody::from_value),
+            views: views.as_ref().map(DocumentBody::from_value),
         }
     }
 }
@@ -41,11 +41,11 @@ impl From<&Verdict> for VerdictBody {
 impl TryFrom<VerdictBody> for Verdict {
     type Error = CodecError;
     fn try_from(body: VerdictBody) -> Result<Self, CodecError> {
-        let holding = body.namespaces.iter();
-        let holding = holding.map(|held| Ok((id(&held.namespace, "verdict.namespace")?, held.revision)));
+        let revisions = body.namespaces.iter();
+        let revisions = revisions.map(|item| Ok((id(&item.namespace, "verdict.namespace")?, item.revision)));
         let violations = body.violations.iter();
         Ok(Self {
-            namespaces: holding.collect::<Result<_, CodecError>>()?,
+            namespaces: revisions.collect::<Result<_, CodecError>>()?,
             content_revision: body.content_revision,
             live_version: (!body.ignores_live_version).then_some(body.live_version),
             rules: read_optional(body.rules.as_ref(), "verdict.rules")?.unwrap_or_default(),
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_without_a_live_version_is_told_from_one_whose_version_was_not_looked_at() {
+    fn absent_and_unchecked_live_versions_round_trip_distinctly() {
         for live_version in [None, Some(0), Some(7)] {
             let verdict = Verdict {
                 live_version,
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn no_warnings_differs_from_not_checked() {
+    fn empty_and_unchecked_warnings_round_trip_distinctly() {
         let key = confman_store_samples::key("app.yaml");
         let warning = Warning::new(Warning::INVALID_SYNTAX, &key, "line 2".to_owned());
         for warnings in [None, Some(Vec::new()), Some(vec![warning])] {

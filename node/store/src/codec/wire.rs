@@ -12,7 +12,7 @@ pub use super::proto::{
 };
 use super::{CodecError, Kind, Record, decode, encode};
 use crate::model::{
-    Answer, AppendRequest, AppendResponse, AppendResult, LogId, SnapshotChunk, SnapshotManifest, TransferRequest,
+    AppendRequest, AppendResponse, AppendResult, EntryResult, LogId, SnapshotChunk, SnapshotManifest, TransferRequest,
     Verdict, Vote, VoteRequest, VoteResponse,
 };
 
@@ -38,7 +38,7 @@ wire! {
     "a request to take over the leadership" TransferRequest: encode_transfer_request, decode_transfer_request;
     "the list of a snapshot's files" SnapshotManifest: encode_snapshot_manifest, decode_snapshot_manifest;
     "a piece of a snapshot's file" SnapshotChunk: encode_snapshot_chunk, decode_snapshot_chunk;
-    "the answer to a forwarded proposal" Answer: encode_answer, decode_answer;
+    "the answer to a forwarded proposal" EntryResult: encode_answer, decode_answer;
     "a log id alone" LogId: encode_log_id, decode_log_id;
 }
 
@@ -86,7 +86,7 @@ impl AppendAnswerBody {
         }
     }
 
-    fn unknown(outcome: u32) -> CodecError {
+    fn unknown_outcome(outcome: u32) -> CodecError {
         CodecError::UnknownVariant {
             what: "outcome of an append",
             found: outcome,
@@ -115,7 +115,7 @@ impl Record for AppendResult {
                 let vote = required(body.higher_vote, "append.higherVote")?;
                 Ok(Err(StreamAppendError::HigherVote(vote.into())))
             }
-            outcome => Err(AppendAnswerBody::unknown(outcome)),
+            outcome => Err(AppendAnswerBody::unknown_outcome(outcome)),
         }
     }
 }
@@ -141,7 +141,7 @@ impl Record for AppendResponse {
             HIGHER_VOTE => Ok(Self::HigherVote(
                 required(body.higher_vote, "append.higherVote")?.into(),
             )),
-            outcome => Err(AppendAnswerBody::unknown(outcome)),
+            outcome => Err(AppendAnswerBody::unknown_outcome(outcome)),
         }
     }
 }
@@ -239,15 +239,15 @@ impl Record for SnapshotChunk {
     }
 }
 
-impl Record for Answer {
+impl Record for EntryResult {
     const KIND: Kind = Kind::Answer;
     type Body = AnswerBody;
 
     fn to_body(&self) -> AnswerBody {
         let Self { position, verdict } = self;
         let (outcome, rejection) = match verdict {
-            Some(Ok(outcome)) => (Some(json(outcome)), None),
-            Some(Err(rejection)) => (None, Some(json(rejection))),
+            Some(Ok(outcome)) => (Some(to_json(outcome)), None),
+            Some(Err(rejection)) => (None, Some(to_json(rejection))),
             None => (None, None),
         };
         AnswerBody {
@@ -270,7 +270,7 @@ impl Record for Answer {
     }
 }
 
-fn json(value: &impl serde::Serialize) -> String {
+fn to_json(value: &impl serde::Serialize) -> String {
     serde_json::to_string(value).expect("our own types serialise")
 }
 

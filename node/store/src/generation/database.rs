@@ -4,14 +4,14 @@ use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescrip
 
 use super::LARGE_VALUE_BYTES;
 use crate::keys::Family;
-use crate::options::{Options, of_either_database};
+use crate::options::{Options, common_db_options};
 
 /// RocksDB's own choice; without a meaning for Zstandard.
 const ZLIB_WINDOW_BITS: i32 = -14;
 const ZSTD_LEVEL: i32 = 1;
 
 pub(super) fn options(settings: &Options) -> rocksdb::Options {
-    let mut options = of_either_database();
+    let mut options = common_db_options();
     options.set_atomic_flush(true);
     options.set_db_write_buffer_size(settings.state_write_buffer_bytes);
     options.set_max_background_jobs(4);
@@ -21,7 +21,7 @@ pub(super) fn options(settings: &Options) -> rocksdb::Options {
 
 pub(super) fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 3] {
     Family::ALL.map(|family| {
-        let (block_bytes, at_rest) = match family {
+        let (block_bytes, bottommost_compression) = match family {
             Family::State => (4 << 10, DBCompressionType::Lz4),
             Family::History | Family::Audit => (16 << 10, DBCompressionType::Zstd),
         };
@@ -38,7 +38,7 @@ pub(super) fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescri
         options.set_max_write_buffer_number(2);
         options.set_level_zero_file_num_compaction_trigger(8);
         options.set_compression_per_level(&[DBCompressionType::None, DBCompressionType::Lz4]);
-        options.set_bottommost_compression_type(at_rest);
+        options.set_bottommost_compression_type(bottommost_compression);
         options.set_bottommost_compression_options(ZLIB_WINDOW_BITS, ZSTD_LEVEL, 0, 0, true);
         options.set_block_based_table_factory(&blocks);
         match family {

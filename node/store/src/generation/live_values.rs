@@ -7,82 +7,86 @@ use confman_core::entry::Version;
 use parking_lot::RwLock;
 
 /// Most bytes that are kept; then all are forgotten.
-const MOST_BYTES: usize = 16 << 20;
+const MAX_CACHE_BYTES: usize = 16 << 20;
 /// Larger values are always read from the database.
-const MOST_VALUE_BYTES: usize = 16 << 10;
+const MAX_VALUE_BYTES: usize = 16 << 10;
 /// Memory that a version takes beside its value.
-const VERSION_BYTES: usize = 512;
+const VERSION_OVERHEAD_BYTES: usize = 512;
 
 /// The versions by the key of their row in the database.
 #[derive(Default)]
-pub(crate) struct LiveValues(RwLock<Known>);
+pub(crate) struct LiveValueCache(RwLock<Inner>);
 
 #[derive(Default)]
-struct Known {
+struct Inner {
     versions: HashMap<Vec<u8>, Arc<Version>>,
     bytes: usize,
     /// How many changes of the database have begun and ended; odd during one.
-    changes: u64,
+    epoch: u64,
 }
 
 /// When a value was not known. What is then read from the database may be outdated by the time it is remembered.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Moment(u64);
+pub(crate) struct CacheEpoch(u64);
 
-impl Moment {
-    fn is_during_a_change(self) -> bool {
+impl CacheEpoch {
+    fn is_mid_write(self) -> bool {
         self.0 % 2 == 1
     }
 }
 
-impl LiveValues {
+impl LiveValueCache {
     /// The version whose row has this key, or when it was not known.
-    pub(crate) fn get(&self, key: &[u8]) -> Result<Arc<Version>, Moment> {
-        let known = self.0.read();
-        known.versions.get(key).cloned().ok_or(Moment(known.changes))
+    pub(crate) fn get(&self, key: &[u8]) -> Result<Arc<Version>, CacheEpoch> {
+        let inner = self.0.read();
+        inner.versions.get(key).cloned().ok_or(CacheEpoch(inner.epoch))
     }
 
     /// Remembers what was read from the database after `moment`, unless something has changed there since.
-    pub(crate) fn remember(&self, key: Vec<u8>, version: &Arc<Version>, moment: Moment) {
-        let memory = memory_of(version);
-        if memory > VERSION_BYTES + MOST_VALUE_BYTES {
+    pub(crate) fn insert(&self, key: Vec<u8>, version: &Arc<Version>, epoch: CacheEpoch) {
+        let memory = approximate_size(version);
+        if memory > VERSION_OVERHEAD_BYTES + MAX_VALUE_BYTES {
             return;
         }
-        let mut known = self.0.write();
-        if moment != Moment(known.changes) || moment.is_during_a_change() {
+        let mut inner = self.0.write();
+        if epoch != CacheEpoch(inner.epoch) || epoch.is_mid_write() {
             return;
         }
-        if known.bytes > MOST_BYTES {
-            known.versions = HashMap::new();
-            known.bytes = 0;
+        if inner.bytes > MAX_CACHE_BYTES {
+            inner.versions = HashMap::new();
+            inner.bytes = 0;
         }
-        if known.versions.insert(key, Arc::clone(version)).is_none() {
-            known.bytes += memory;
+        if inner.versions.insert(key, Arc::clone(version)).is_none() {
+            inner.bytes += memory;
         }
     }
 
     /// Forgets the rows with these keys, and changes them in the database by `write`. What is read meanwhile may be the old value or
     /// the new one, and is not remembered.
-    pub(crate) fn change<'k, T>(&self, keys: impl Iterator<Item = &'k [u8]>, write: impl FnOnce() -> T) -> T {
+    pub(crate) fn invalidate_during<'k, T>(
+        &self,
+        keys: impl Iterator<Item = &'k [u8]>,
+        write: impl FnOnce() -> T,
+    ) -> T {
         {
-            let mut known = self.0.write();
-            known.changes += 1;
+            let mut inner = self.0.write();
+            inner.epoch += 1;
             for key in keys {
-                if let Some(version) = known.versions.remove(key) {
-                    known.bytes -= memory_of(&version);
+                if let Some(version) = inner.versions.remove(key) {
+                    inner.bytes -= approximate_size(&version);
                 }
             }
         }
         let written = write();
-        self.0.write().changes += 1;
+        self.0.write().epoch += 1;
         written
     }
 }
 
 /// Memory that a version takes, roughly.
-fn memory_of(version: &Version) -> usize {
+fn approximate_size(version: &Version) -> usize {
     let value = version.value.as_ref().map_or(0, |value| value.canonical_bytes().len());
-    VERSION_BYTES + value
+    VERSION_OVERHEAD_BYTES + value
 }
 
 #[cfg(test)]
@@ -95,40 +99,40 @@ mod tests {
         Arc::new(samples::version("/a", "key", number, value))
     }
 
-    fn moment(values: &LiveValues, key: &[u8]) -> Moment {
+    fn expect_miss(values: &LiveValueCache, key: &[u8]) -> CacheEpoch {
         values.get(key).expect_err("it is not known")
     }
 
     #[test]
-    fn what_was_read_before_a_change_or_during_it_is_not_remembered() {
-        let values = LiveValues::default();
-        let before = moment(&values, b"k");
-        let during = values.change([&b"k"[..]].into_iter(), || {
-            values.remember(b"k".to_vec(), &version(1, "old"), before);
-            moment(&values, b"k")
+    fn value_read_before_or_during_write_is_not_cached() {
+        let values = LiveValueCache::default();
+        let before = expect_miss(&values, b"k");
+        let during = values.invalidate_during([&b"k"[..]].into_iter(), || {
+            values.insert(b"k".to_vec(), &version(1, "old"), before);
+            expect_miss(&values, b"k")
         });
         for outdated in [before, during] {
-            values.remember(b"k".to_vec(), &version(1, "old"), outdated);
+            values.insert(b"k".to_vec(), &version(1, "old"), outdated);
         }
-        let after = moment(&values, b"k");
-        values.remember(b"k".to_vec(), &version(2, "new"), after);
+        let after = expect_miss(&values, b"k");
+        values.insert(b"k".to_vec(), &version(2, "new"), after);
         assert_eq!(values.get(b"k").map(|version| version.number).ok(), Some(2));
-        values.change([&b"k"[..]].into_iter(), || moment(&values, b"k"));
-        moment(&values, b"k");
+        values.invalidate_during([&b"k"[..]].into_iter(), || expect_miss(&values, b"k"));
+        expect_miss(&values, b"k");
         assert_eq!(values.0.read().bytes, 0);
     }
 
     #[test]
     fn memory_is_bounded() {
-        let values = LiveValues::default();
-        let large = version(1, &"x".repeat(MOST_VALUE_BYTES));
+        let values = LiveValueCache::default();
+        let large = version(1, &"x".repeat(MAX_VALUE_BYTES));
         for number in 0..10_000_u32 {
             let key = number.to_be_bytes();
-            values.remember(key.to_vec(), &large, moment(&values, &key));
-            assert!(values.0.read().bytes <= MOST_BYTES + 2 * (MOST_VALUE_BYTES + VERSION_BYTES));
+            values.insert(key.to_vec(), &large, expect_miss(&values, &key));
+            assert!(values.0.read().bytes <= MAX_CACHE_BYTES + 2 * (MAX_VALUE_BYTES + VERSION_OVERHEAD_BYTES));
         }
-        let too_large = version(1, &"x".repeat(MOST_VALUE_BYTES + 1));
-        values.remember(b"k".to_vec(), &too_large, moment(&values, b"k"));
-        moment(&values, b"k");
+        let too_large = version(1, &"x".repeat(MAX_VALUE_BYTES + 1));
+        values.insert(b"k".to_vec(), &too_large, expect_miss(&values, b"k"));
+        expect_miss(&values, b"k");
     }
 }

@@ -3,41 +3,41 @@
 
 use rocksdb::ReadOptions;
 
-use super::{Changed, Generation, ReadError};
+use super::{Generation, ReadError, RowChanges};
 use crate::keys::Family;
 
 /// The rows of one prefix.
-pub(super) struct Queue {
+pub(super) struct QueueHead {
     prefix: u8,
     /// No row is before it.
-    head: Vec<u8>,
+    lower_bound: Vec<u8>,
 }
 
-impl Queue {
+impl QueueHead {
     pub(super) fn new(prefix: u8) -> Self {
         Self {
             prefix,
-            head: vec![prefix],
+            lower_bound: vec![prefix],
         }
     }
 
     /// Keys of the first rows, at most `limit`.
-    pub(super) fn first(&mut self, state: &Generation, limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+    pub(super) fn first_keys(&mut self, state: &Generation, limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         let mut options = ReadOptions::default();
-        options.set_iterate_lower_bound(self.head.as_slice());
+        options.set_iterate_lower_bound(self.lower_bound.as_slice());
         let found = state.keys(Family::State, &[self.prefix], limit, options)?;
         if let Some(first) = found.first() {
-            self.head.clone_from(first);
+            self.lower_bound.clone_from(first);
         }
         Ok(found)
     }
 
     /// Notes that `rows` are written: under a leader whose clock is behind, one may come before all others.
-    pub(super) fn note(&mut self, rows: &Changed) {
+    pub(super) fn record_writes(&mut self, rows: &RowChanges) {
         if let Some((first, _)) = rows.range(vec![self.prefix]..).next()
-            && *first < self.head
+            && *first < self.lower_bound
         {
-            self.head.clone_from(first);
+            self.lower_bound.clone_from(first);
         }
     }
 }
@@ -54,9 +54,9 @@ mod tests {
     use crate::view::rows::View;
 
     #[test]
-    fn the_oldest_idempotency_key_is_found_without_passing_over_those_that_were_forgotten() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let store = open(folder.path());
+    fn oldest_idempotency_key_lookup_skips_tombstones() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let store = open(dir.path());
         let at = Timestamp::from_millis;
         let put = |end| {
             Change::PutIdempotency(Box::new(IdempotencyRecord {
@@ -69,7 +69,7 @@ mod tests {
             key: idempotency().key,
         };
         let oldest = || {
-            let ended = View::over(store.stats.state.published()).ended_idempotency(at(2_000), 1);
+            let ended = View::with_overlay(store.stats.state.visible()).ended_idempotency(at(2_000), 1);
             ended.expect("a read").first().map(|(end, _)| end.as_millis())
         };
         write(&store, 1, (0..=1_000).map(put).collect());

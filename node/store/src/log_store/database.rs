@@ -11,7 +11,7 @@ use rocksdb::{
 use crate::codec::{self, CodecError, Record};
 use crate::keys;
 use crate::model::{Entry, LogId, Vote};
-use crate::options::{Options, of_either_database};
+use crate::options::{Options, common_db_options};
 use crate::record_headers::{self, DamagedHeader};
 
 /// Why the log could not be opened or read.
@@ -61,7 +61,7 @@ pub enum LogError {
 
 /// What the log holds when it is opened.
 #[derive(Default)]
-pub(super) struct Recovered {
+pub(super) struct RecoveredLog {
     pub(super) vote: Option<Vote>,
     pub(super) committed: Option<LogId>,
     pub(super) purged: Option<LogId>,
@@ -72,7 +72,7 @@ pub(super) struct Recovered {
 
 /// `options.rs` says why they are so.
 fn options(settings: &Options) -> rocksdb::Options {
-    let mut options = of_either_database();
+    let mut options = common_db_options();
     options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
     options.set_track_and_verify_wals_in_manifest(true);
     options.set_max_total_wal_size(4 * settings.log_write_buffer_bytes as u64);
@@ -103,10 +103,10 @@ fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 2] {
 }
 
 /// Opens the database in `folder`; also the options, which carry its statistics.
-pub(super) fn open(folder: &Path, settings: &Options, cache: &Cache) -> Result<(DB, rocksdb::Options), LogError> {
-    record_headers::check(folder)?;
+pub(super) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<(DB, rocksdb::Options), LogError> {
+    record_headers::check(dir)?;
     let options = options(settings);
-    let database = DB::open_cf_descriptors(&options, folder, families(settings, cache)).map_err(LogError::Open)?;
+    let database = DB::open_cf_descriptors(&options, dir, families(settings, cache)).map_err(LogError::Open)?;
     let format = database
         .get_cf(meta_family(&database), keys::LOG_FORMAT)
         .map_err(LogError::Access)?;
@@ -142,21 +142,21 @@ pub(super) fn meta_family(database: &DB) -> &ColumnFamily {
 }
 
 /// Reads what the log holds.
-pub(super) fn recover(database: &DB) -> Result<Recovered, LogError> {
+pub(super) fn recover(database: &DB) -> Result<RecoveredLog, LogError> {
     let purged: Option<LogId> = meta_row(database, keys::PURGED)?;
     let mut entries = database.raw_iterator_cf(log_family(database));
     // The range before is full of tombstones; nothing may be left in it.
     let first_index = purged.map_or(0, |purged| purged.index + 1);
     entries.seek(keys::log_entry(first_index));
-    let first = current(&mut entries)?.map(|entry| entry.log_id.index);
+    let first = current_entry(&mut entries)?.map(|entry| entry.log_id.index);
     entries.seek_to_last();
-    let last = current(&mut entries)?.map(|entry| entry.log_id);
+    let last = current_entry(&mut entries)?.map(|entry| entry.log_id);
     if let (Some(_), Some(first)) = (purged, first)
         && first != first_index
     {
         return Err(LogError::Hole { index: first_index });
     }
-    Ok(Recovered {
+    Ok(RecoveredLog {
         vote: meta_row(database, keys::VOTE)?,
         committed: meta_row(database, keys::COMMITTED)?,
         purged,
@@ -177,7 +177,7 @@ fn meta_row<R: Record>(database: &DB, key: &[u8]) -> Result<Option<R>, LogError>
         })
 }
 
-fn current(entries: &mut DBRawIterator<'_>) -> Result<Option<Entry>, LogError> {
+fn current_entry(entries: &mut DBRawIterator<'_>) -> Result<Option<Entry>, LogError> {
     match entries.item() {
         Some((key, value)) => decode_entry(key, value).map(Some),
         None => entries.status().map(|()| None).map_err(LogError::Access),

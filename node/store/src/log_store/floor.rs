@@ -13,7 +13,7 @@
 //! before it votes. A damaged middle of the WAL is caught by RocksDB's checksums.
 //!
 //! **Layout.** Two slots of 4096 bytes, written in turns in place and synced; a torn write leaves the other. Each holds
-//! a length (u16, little-endian) and a record of kind `Floor`.
+//! a length (u16, little-endian) and a record of kind `DurabilityFloor`.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -30,20 +30,20 @@ const SLOTS: u64 = 2;
 
 /// Least that the log must contain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Floor {
+pub(crate) struct DurabilityFloor {
     pub(crate) last: Option<LogId>,
     pub(crate) vote: Option<Vote>,
 }
 
-impl Floor {
+impl DurabilityFloor {
     /// The sentence for the operator if a log that ends at `last` and holds `vote` is behind.
-    pub(crate) fn complaint(&self, last: Option<&LogId>, vote: Option<&Vote>) -> Option<String> {
+    pub(crate) fn describe_shortfall(&self, last: Option<&LogId>, vote: Option<&Vote>) -> Option<String> {
         if last < self.last.as_ref() {
-            let shown = |log_id: Option<&LogId>| log_id.map_or_else(|| "nothing".to_owned(), ToString::to_string);
+            let display = |log_id: Option<&LogId>| log_id.map_or_else(|| "nothing".to_owned(), ToString::to_string);
             return Some(format!(
                 "this node has acknowledged entries up to {}, but its log ends at {}",
-                shown(self.last.as_ref()),
-                shown(last)
+                display(self.last.as_ref()),
+                display(last)
             ));
         }
         let behind = match (&self.vote, vote) {
@@ -63,27 +63,27 @@ impl Floor {
 pub(crate) struct FloorFile {
     file: File,
     sequence: u64,
-    floor: Floor,
+    floor: DurabilityFloor,
 }
 
 impl FloorFile {
     /// Makes a new file with an empty floor, durably; an old one is overwritten.
-    pub(crate) fn create(folder: &Path) -> io::Result<Self> {
+    pub(crate) fn create(dir: &Path) -> io::Result<Self> {
         let file = OpenOptions::new()
             .create(true)
             .truncate(true)
             .read(true)
             .write(true)
-            .open(folder.join(FILE))?;
+            .open(dir.join(FILE))?;
         file.write_all_at(&[0; SLOT_BYTES * 2], 0)?;
         file.sync_all()?;
-        durable::sync_dir(folder)?;
+        durable::sync_dir(dir)?;
         let mut created = Self {
             file,
             sequence: 0,
-            floor: Floor::default(),
+            floor: DurabilityFloor::default(),
         };
-        created.write(Floor::default())?;
+        created.write(DurabilityFloor::default())?;
         Ok(created)
     }
 
@@ -91,8 +91,8 @@ impl FloorFile {
     ///
     /// # Errors
     /// If it is missing, or neither slot can be read: then nobody knows what was acknowledged.
-    pub(crate) fn open(folder: &Path) -> io::Result<Self> {
-        let file = OpenOptions::new().read(true).write(true).open(folder.join(FILE))?;
+    pub(crate) fn open(dir: &Path) -> io::Result<Self> {
+        let file = OpenOptions::new().read(true).write(true).open(dir.join(FILE))?;
         let slots = (0..SLOTS).filter_map(|slot| read_slot(&file, slot));
         let newest = slots.max_by_key(|record| record.sequence);
         let FloorRecord { sequence, last, vote } =
@@ -100,17 +100,17 @@ impl FloorFile {
         Ok(Self {
             file,
             sequence,
-            floor: Floor { last, vote },
+            floor: DurabilityFloor { last, vote },
         })
     }
 
     /// The floor as last written.
-    pub(crate) fn get(&self) -> Floor {
+    pub(crate) fn get(&self) -> DurabilityFloor {
         self.floor
     }
 
     /// Writes `floor` durably, if it differs.
-    pub(crate) fn write(&mut self, floor: Floor) -> io::Result<()> {
+    pub(crate) fn write(&mut self, floor: DurabilityFloor) -> io::Result<()> {
         if self.sequence > 0 && floor == self.floor {
             return Ok(());
         }
@@ -151,8 +151,8 @@ mod tests {
         }
     }
 
-    fn floor(index: u64) -> Floor {
-        Floor {
+    fn floor(index: u64) -> DurabilityFloor {
+        DurabilityFloor {
             last: Some(log_id(1, index)),
             vote: Some(Vote::new(1, 1)),
         }
@@ -160,47 +160,54 @@ mod tests {
 
     #[test]
     fn newest_slot_is_read_back() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let mut file = FloorFile::create(folder.path()).expect("created");
+        let dir = tempfile::tempdir().expect("a folder");
+        let mut file = FloorFile::create(dir.path()).expect("created");
         for index in 1..=5 {
             file.write(floor(index)).expect("written");
-            assert_eq!(FloorFile::open(folder.path()).expect("opened").get(), floor(index));
+            assert_eq!(FloorFile::open(dir.path()).expect("opened").get(), floor(index));
         }
     }
 
     #[test]
-    fn torn_slot_falls_back_to_the_other() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let mut file = FloorFile::create(folder.path()).expect("created");
+    fn torn_slot_falls_back_to_other_slot() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let mut file = FloorFile::create(dir.path()).expect("created");
         file.write(floor(1)).expect("written");
         file.write(floor(2)).expect("written");
         let newest = (file.sequence % SLOTS) * SLOT_BYTES as u64;
         file.file.write_all_at(&[0xff; 40], newest).expect("torn");
-        assert_eq!(FloorFile::open(folder.path()).expect("opened").get(), floor(1));
+        assert_eq!(FloorFile::open(dir.path()).expect("opened").get(), floor(1));
     }
 
     #[test]
-    fn two_damaged_slots_are_refused() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = FloorFile::create(folder.path()).expect("created");
+    fn two_damaged_slots_are_rejected() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let file = FloorFile::create(dir.path()).expect("created");
         file.file.write_all_at(&[0xff; SLOT_BYTES * 2], 0).expect("damaged");
-        assert!(FloorFile::open(folder.path()).is_err());
+        assert!(FloorFile::open(dir.path()).is_err());
     }
 
     #[test]
-    fn log_behind_the_floor_is_complained_about() {
+    fn log_behind_floor_is_reported() {
         let floor = floor(5);
         let vote = Vote::new(1, 1);
-        assert_eq!(floor.complaint(Some(&log_id(1, 5)), Some(&vote)), None);
+        assert_eq!(floor.describe_shortfall(Some(&log_id(1, 5)), Some(&vote)), None);
         assert_eq!(
-            floor.complaint(Some(&log_id(2, 3)), Some(&vote)),
+            floor.describe_shortfall(Some(&log_id(2, 3)), Some(&vote)),
             None,
             "a later leader's log"
         );
-        assert!(floor.complaint(Some(&log_id(1, 4)), Some(&vote)).is_some());
-        assert!(floor.complaint(None, Some(&vote)).is_some());
-        assert!(floor.complaint(Some(&log_id(1, 5)), None).is_some());
-        assert!(floor.complaint(Some(&log_id(1, 5)), Some(&Vote::new(0, 1))).is_some());
-        assert_eq!(floor.complaint(Some(&log_id(1, 5)), Some(&Vote::new(2, 0))), None);
+        assert!(floor.describe_shortfall(Some(&log_id(1, 4)), Some(&vote)).is_some());
+        assert!(floor.describe_shortfall(None, Some(&vote)).is_some());
+        assert!(floor.describe_shortfall(Some(&log_id(1, 5)), None).is_some());
+        assert!(
+            floor
+                .describe_shortfall(Some(&log_id(1, 5)), Some(&Vote::new(0, 1)))
+                .is_some()
+        );
+        assert_eq!(
+            floor.describe_shortfall(Some(&log_id(1, 5)), Some(&Vote::new(2, 0))),
+            None
+        );
     }
 }

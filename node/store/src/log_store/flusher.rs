@@ -15,22 +15,22 @@ use rocksdb::{DB, WriteBatch, WriteOptions};
 use tokio::sync::oneshot;
 
 use super::database::{log_family, meta_family};
-use super::floor::{Floor, FloorFile};
-use super::tail::Tail;
+use super::floor::{DurabilityFloor, FloorFile};
+use super::tail::TailCache;
 use crate::counters::Counters;
 use crate::fault::{FaultHandle, StorageFault};
 use crate::model::{Entry, LogId, TypeConfig, Vote};
 use crate::{codec, crash_point, keys};
 
 /// The commit index gets a write of its own after the log has been idle this long, so a busy log never syncs for it.
-const IDLE: Duration = Duration::from_millis(250);
+const COMMIT_INDEX_SAVE_DELAY: Duration = Duration::from_millis(250);
 
 /// One thing to write.
-pub(super) enum Write {
+pub(super) enum LogWrite {
     Append {
         entries: Vec<Entry>,
         bytes: usize,
-        number: u64,
+        sequence: u64,
         /// Up to where the log is committed, all of which has been queued before.
         committed: Option<LogId>,
         done: IOFlushed<TypeConfig>,
@@ -42,20 +42,20 @@ pub(super) enum Write {
     TruncateAfter(Option<LogId>),
     Purge(LogId),
     /// Answers once everything before is durable, the floor included.
-    Settle {
+    Barrier {
         committed: Option<LogId>,
         done: oneshot::Sender<io::Result<()>>,
     },
     Stop,
 }
 
-enum Waiting {
+enum Waiter {
     Append(IOFlushed<TypeConfig>),
     Other(oneshot::Sender<io::Result<()>>),
 }
 
-impl Waiting {
-    fn answer(self, result: &Result<(), StorageFault>) {
+impl Waiter {
+    fn notify(self, result: &Result<(), StorageFault>) {
         let result = result.clone().map_err(io::Error::from);
         match self {
             Self::Append(done) => done.io_completed(result),
@@ -67,12 +67,12 @@ impl Waiting {
 
 /// What goes to disk with one sync.
 #[derive(Default)]
-struct Group {
+struct WriteGroup {
     batch: WriteBatch,
-    waiting: Vec<Waiting>,
+    waiters: Vec<Waiter>,
     entries: usize,
     bytes: usize,
-    last_number: u64,
+    last_sequence: u64,
     /// End of the log after this group.
     end: Option<LogId>,
     vote: Option<Vote>,
@@ -81,11 +81,11 @@ struct Group {
     /// Somebody waits until it is durable.
     sync: bool,
     /// Somebody waits for the floor too.
-    settle: bool,
+    is_barrier: bool,
 }
 
-impl Group {
-    fn after(end: Option<LogId>) -> Self {
+impl WriteGroup {
+    fn new(end: Option<LogId>) -> Self {
         Self { end, ..Self::default() }
     }
 }
@@ -93,37 +93,37 @@ impl Group {
 /// State of the thread.
 pub(super) struct Flusher {
     pub(super) database: Arc<DB>,
-    pub(super) queue: Receiver<Write>,
-    pub(super) tail: Arc<RwLock<Tail>>,
+    pub(super) queue: Receiver<LogWrite>,
+    pub(super) tail: Arc<RwLock<TailCache>>,
     pub(super) counters: Arc<Counters>,
     pub(super) fault: FaultHandle,
     pub(super) floor: FloorFile,
     pub(super) floor_lag: Duration,
     pub(super) batch_bytes: usize,
     /// What the log holds durably.
-    pub(super) durable: Floor,
+    pub(super) durable: DurabilityFloor,
     /// What is noted of how far the log is committed.
-    pub(super) committed: Option<LogId>,
-    pub(super) floor_due: Option<Instant>,
+    pub(super) saved_committed: Option<LogId>,
+    pub(super) floor_deadline: Option<Instant>,
     /// The commit index as openraft last reported it.
     pub(super) latest_committed: Arc<RwLock<Option<LogId>>>,
     /// When to check it; none while the whole log is saved as committed.
-    pub(super) commit_due: Option<Instant>,
+    pub(super) commit_deadline: Option<Instant>,
 }
 
 impl Flusher {
     /// Runs until told to stop, or until every sender is gone.
     pub(super) fn run(mut self) {
-        self.note_durable();
+        self.update_durable_index();
         self.schedule_commit_check();
         let mut stopping = false;
         while !stopping {
-            let first = match self.floor_due.into_iter().chain(self.commit_due).min() {
+            let first = match self.floor_deadline.into_iter().chain(self.commit_deadline).min() {
                 None => self.queue.recv().ok(),
-                Some(due) => match self.queue.recv_deadline(due) {
+                Some(deadline) => match self.queue.recv_deadline(deadline) {
                     Ok(write) => Some(write),
                     Err(RecvTimeoutError::Timeout) => {
-                        if self.floor_due == Some(due) {
+                        if self.floor_deadline == Some(deadline) {
                             self.raise_floor();
                         } else {
                             self.save_commit_index();
@@ -137,7 +137,7 @@ impl Flusher {
                 Some(first) => self.drain(first),
                 None => true,
             };
-            if self.floor_due.is_some_and(|due| due <= Instant::now()) {
+            if self.floor_deadline.is_some_and(|deadline| deadline <= Instant::now()) {
                 self.raise_floor();
             }
         }
@@ -145,18 +145,18 @@ impl Flusher {
     }
 
     /// Writes `first` and everything that has queued up behind it, in groups. True if the thread is to stop.
-    fn drain(&mut self, first: Write) -> bool {
-        let mut group = Group::after(self.durable.last);
+    fn drain(&mut self, first: LogWrite) -> bool {
+        let mut group = WriteGroup::new(self.durable.last);
         let mut next = Some(first);
         let mut stopping = false;
         while let Some(write) = next.take() {
-            if let Write::TruncateAfter(last) = write {
+            if let LogWrite::TruncateAfter(last) = write {
                 self.write_group(group);
                 self.lower_floor(last);
-                group = Group::after(self.durable.last);
+                group = WriteGroup::new(self.durable.last);
             }
-            stopping = matches!(write, Write::Stop);
-            self.add(&mut group, write);
+            stopping = matches!(write, LogWrite::Stop);
+            self.add_to_group(&mut group, write);
             if group.batch.size_in_bytes() < self.batch_bytes && !stopping {
                 next = self.queue.try_recv().ok();
             }
@@ -165,14 +165,14 @@ impl Flusher {
         stopping
     }
 
-    fn add(&self, group: &mut Group, write: Write) {
+    fn add_to_group(&self, group: &mut WriteGroup, write: LogWrite) {
         let log = log_family(&self.database);
         let meta = meta_family(&self.database);
         match write {
-            Write::Append {
+            LogWrite::Append {
                 entries,
                 bytes,
-                number,
+                sequence,
                 committed,
                 done,
             } => {
@@ -184,18 +184,18 @@ impl Flusher {
                 }
                 group.entries += entries.len();
                 group.bytes += bytes;
-                group.last_number = number;
+                group.last_sequence = sequence;
                 group.committed = committed;
                 group.sync = true;
-                group.waiting.push(Waiting::Append(done));
+                group.waiters.push(Waiter::Append(done));
             }
-            Write::Vote { vote, done } => {
+            LogWrite::Vote { vote, done } => {
                 group.batch.put_cf(meta, keys::VOTE, codec::encode(&vote));
                 group.vote = Some(vote);
                 group.sync = true;
-                group.waiting.push(Waiting::Other(done));
+                group.waiters.push(Waiter::Other(done));
             }
-            Write::Purge(upto) => {
+            LogWrite::Purge(upto) => {
                 group.batch.put_cf(meta, keys::PURGED, codec::encode(&upto));
                 group
                     .batch
@@ -206,100 +206,102 @@ impl Flusher {
                 group.purged = Some(upto);
                 group.sync = true;
             }
-            Write::Settle { committed, done } => {
+            LogWrite::Barrier { committed, done } => {
                 group.committed = committed;
                 group.sync = true;
-                group.settle = true;
-                group.waiting.push(Waiting::Other(done));
+                group.is_barrier = true;
+                group.waiters.push(Waiter::Other(done));
             }
-            Write::TruncateAfter(last) => {
+            LogWrite::TruncateAfter(last) => {
                 let from = last.map_or(0, |last| last.index + 1);
                 let (from, to) = (keys::log_entry(from), keys::log_entry(u64::MAX));
                 group.batch.delete_range_cf(log, from, to);
                 group.end = last;
                 group.sync = true;
             }
-            Write::Stop => {}
+            LogWrite::Stop => {}
         }
     }
 
-    fn write_group(&mut self, mut group: Group) {
+    fn write_group(&mut self, mut group: WriteGroup) {
         let result = self.try_write(&mut group);
         self.schedule_commit_check();
         Counters::subtract(&self.counters.queued_bytes, group.bytes);
         if result.is_ok() {
             Counters::add(&self.counters.flushed_entries, group.entries);
-            self.tail.write().written(group.last_number);
+            self.tail.write().mark_flushed(group.last_sequence);
         }
-        for waiting in group.waiting {
-            waiting.answer(&result);
+        for waiter in group.waiters {
+            waiter.notify(&result);
         }
     }
 
-    fn try_write(&mut self, group: &mut Group) -> Result<(), StorageFault> {
+    fn try_write(&mut self, group: &mut WriteGroup) -> Result<(), StorageFault> {
         self.fault.check()?;
-        self.note_committed(group);
+        self.add_commit_index(group);
         let mut options = WriteOptions::default();
         options.set_sync(group.sync);
         crash_point::reach("log-before-write");
-        let written = self.counters.writing(|| match (group.batch.is_empty(), group.sync) {
-            (false, _) => self.database.write_opt(std::mem::take(&mut group.batch), &options),
-            (true, true) => self.database.flush_wal(true),
-            (true, false) => Ok(()),
-        });
+        let written = self
+            .counters
+            .track_write(|| match (group.batch.is_empty(), group.sync) {
+                (false, _) => self.database.write_opt(std::mem::take(&mut group.batch), &options),
+                (true, true) => self.database.flush_wal(true),
+                (true, false) => Ok(()),
+            });
         written.map_err(|error| self.fault.raise("write the log", &error))?;
         crash_point::reach("log-after-write");
         if let Some(purged) = group.purged {
-            self.counters.writing(|| self.remove_files(purged));
+            self.counters.track_write(|| self.remove_purged_files(purged));
         }
         if group.sync {
             self.counters.synced_batches.fetch_add(1, Ordering::Relaxed);
         }
-        self.durable = Floor {
+        self.durable = DurabilityFloor {
             last: group.end,
             vote: group.vote.or(self.durable.vote),
         };
-        self.note_durable();
-        if group.vote.is_some() || group.settle {
+        self.update_durable_index();
+        if group.vote.is_some() || group.is_barrier {
             self.write_floor(self.durable)?;
-            self.floor_due = None;
-        } else if self.floor.get() != self.durable && self.floor_due.is_none() {
-            self.floor_due = Some(Instant::now() + self.floor_lag);
+            self.floor_deadline = None;
+        } else if self.floor.get() != self.durable && self.floor_deadline.is_none() {
+            self.floor_deadline = Some(Instant::now() + self.floor_lag);
         }
         Ok(())
     }
 
-    fn note_durable(&self) {
+    fn update_durable_index(&self) {
         let index = self.durable.last.map_or(0, |last| last.index);
         self.counters.durable_index.store(index, Ordering::Relaxed);
     }
 
     /// Notes how far the log is committed, which bounds what a restart replays. A crash may forget the last of it, and the leader
     /// tells it again.
-    fn note_committed(&mut self, group: &mut Group) {
+    fn add_commit_index(&mut self, group: &mut WriteGroup) {
         if let Some(committed) = group.committed
-            && self.committed != group.committed
+            && self.saved_committed != group.committed
         {
             let meta = meta_family(&self.database);
             group.batch.put_cf(meta, keys::COMMITTED, codec::encode(&committed));
-            self.committed = group.committed;
+            self.saved_committed = group.committed;
         }
     }
 
     fn schedule_commit_check(&mut self) {
-        let may_advance = self.committed < self.durable.last && self.fault.check().is_ok();
-        self.commit_due = may_advance.then(|| Instant::now() + IDLE);
+        let may_advance = self.saved_committed < self.durable.last && self.fault.check().is_ok();
+        self.commit_deadline = may_advance.then(|| Instant::now() + COMMIT_INDEX_SAVE_DELAY);
     }
 
     /// Saves the commit index if it has advanced. Otherwise a node that restarts without a leader would serve older values than before.
     fn save_commit_index(&mut self) {
         // Read before the queue is checked: every append and truncation that it depends on was queued earlier.
         let committed = *self.latest_committed.read();
-        if self.committed < committed && committed <= self.durable.last && self.queue.is_empty() {
-            self.write_group(Group {
+        if self.saved_committed < committed && committed <= self.durable.last && self.queue.is_empty() {
+            self.write_group(WriteGroup {
                 committed,
                 sync: true,
-                ..Group::after(self.durable.last)
+                ..WriteGroup::new(self.durable.last)
             });
         } else {
             self.schedule_commit_check();
@@ -307,7 +309,7 @@ impl Flusher {
     }
 
     /// Frees the files that hold nothing but purged entries now; compaction would do it later.
-    fn remove_files(&self, upto: LogId) {
+    fn remove_purged_files(&self, upto: LogId) {
         let range = (keys::log_entry(0), keys::log_entry(upto.index));
         let log = log_family(&self.database);
         if let Err(error) = self.database.delete_file_in_range_cf(log, range.0, range.1) {
@@ -320,22 +322,22 @@ impl Flusher {
         let floor = self.floor.get();
         if self.fault.check().is_ok() && floor.last > last {
             // On a fault the group that follows is answered with it.
-            drop(self.write_floor(Floor { last, ..floor }));
+            drop(self.write_floor(DurabilityFloor { last, ..floor }));
         }
     }
 
     fn raise_floor(&mut self) {
-        self.floor_due = None;
+        self.floor_deadline = None;
         if self.fault.check().is_ok() {
             // On a fault every later write is answered with it.
             drop(self.write_floor(self.durable));
         }
     }
 
-    fn write_floor(&mut self, floor: Floor) -> Result<(), StorageFault> {
+    fn write_floor(&mut self, floor: DurabilityFloor) -> Result<(), StorageFault> {
         crash_point::reach("log-before-floor");
         self.counters
-            .writing(|| self.floor.write(floor))
+            .track_write(|| self.floor.write(floor))
             .map_err(|error| self.fault.raise("write the durability floor", &error))
     }
 }

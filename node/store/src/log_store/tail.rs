@@ -6,23 +6,23 @@ use std::sync::atomic::Ordering;
 
 use openraft::EntryPayload;
 
-use super::database::Recovered;
+use super::database::RecoveredLog;
 use crate::counters::Counters;
 use crate::model::{Entry, LogId};
 
 /// Memory that an entry takes beside its payload, roughly.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
 
-struct Cached {
+struct CachedEntry {
     entry: Entry,
     bytes: usize,
     /// Number of the write that puts it on disk.
-    write: u64,
+    sequence: u64,
 }
 
 /// Memory of the log: bounds, and the newest entries without a gap up to the last.
-pub(super) struct Tail {
-    entries: VecDeque<Cached>,
+pub(super) struct TailCache {
+    entries: VecDeque<CachedEntry>,
     bytes: usize,
     limit_bytes: usize,
     purged: Option<LogId>,
@@ -30,7 +30,7 @@ pub(super) struct Tail {
     first: u64,
     last: Option<LogId>,
     /// Writes up to this one are on disk.
-    written: u64,
+    flushed_sequence: u64,
     counters: Arc<Counters>,
 }
 
@@ -56,8 +56,8 @@ pub(super) enum Lookup {
     End,
 }
 
-impl Tail {
-    pub(super) fn new(recovered: &Recovered, limit_bytes: usize, counters: Arc<Counters>) -> Self {
+impl TailCache {
+    pub(super) fn new(recovered: &RecoveredLog, limit_bytes: usize, counters: Arc<Counters>) -> Self {
         Self {
             entries: VecDeque::new(),
             bytes: 0,
@@ -65,7 +65,7 @@ impl Tail {
             purged: recovered.purged,
             first: recovered.first,
             last: recovered.last,
-            written: 0,
+            flushed_sequence: 0,
             counters,
         }
     }
@@ -83,7 +83,7 @@ impl Tail {
         self.last.map(|last| last.index + 1)
     }
 
-    pub(super) fn append(&mut self, entries: &[Entry], write: u64) {
+    pub(super) fn append(&mut self, entries: &[Entry], sequence: u64) {
         if let (None, Some(first)) = (self.last, entries.first()) {
             self.first = first.log_id.index;
         }
@@ -91,10 +91,10 @@ impl Tail {
             let bytes = entry_bytes(entry);
             self.bytes += bytes;
             self.last = Some(entry.log_id);
-            self.entries.push_back(Cached {
+            self.entries.push_back(CachedEntry {
                 entry: entry.clone(),
                 bytes,
-                write,
+                sequence,
             });
         }
         self.evict();
@@ -112,7 +112,7 @@ impl Tail {
             self.bytes -= removed.map_or(0, |cached| cached.bytes);
         }
         self.last = last.or(self.purged);
-        self.publish_size();
+        self.update_size_counter();
     }
 
     /// Removes every entry up to `upto`.
@@ -129,12 +129,12 @@ impl Tail {
         if self.last.is_none_or(|last| last.index <= upto.index) {
             self.last = Some(upto);
         }
-        self.publish_size();
+        self.update_size_counter();
     }
 
     /// Writes up to `write` are on disk, so their entries may leave the memory.
-    pub(super) fn written(&mut self, write: u64) {
-        self.written = self.written.max(write);
+    pub(super) fn mark_flushed(&mut self, sequence: u64) {
+        self.flushed_sequence = self.flushed_sequence.max(sequence);
         self.evict();
     }
 
@@ -150,14 +150,14 @@ impl Tail {
         match first.and_then(|first| index.checked_sub(first)) {
             Some(skipped) => {
                 let skipped = usize::try_from(skipped).expect("an offset into a deque");
-                Lookup::Cached(self.take(skipped, end, limit_bytes))
+                Lookup::Cached(self.clone_range(skipped, end, limit_bytes))
             }
             // Beyond the end there may be entries on disk whose truncation is still queued.
             None => Lookup::OnDiskUntil(first.unwrap_or(last.index + 1)),
         }
     }
 
-    fn take(&self, skipped: usize, end: u64, limit_bytes: usize) -> Vec<Entry> {
+    fn clone_range(&self, skipped: usize, end: u64, limit_bytes: usize) -> Vec<Entry> {
         let mut bytes = 0;
         self.entries
             .range(skipped..)
@@ -172,11 +172,11 @@ impl Tail {
     }
 
     fn evict(&mut self) {
-        let written = self.written;
-        while self.bytes > self.limit_bytes && self.entries.front().is_some_and(|cached| cached.write <= written) {
+        let flushed = self.flushed_sequence;
+        while self.bytes > self.limit_bytes && self.entries.front().is_some_and(|cached| cached.sequence <= flushed) {
             self.pop_front();
         }
-        self.publish_size();
+        self.update_size_counter();
     }
 
     fn pop_front(&mut self) {
@@ -185,7 +185,7 @@ impl Tail {
         }
     }
 
-    fn publish_size(&self) {
+    fn update_size_counter(&self) {
         self.counters.tail_bytes.store(self.bytes as u64, Ordering::Relaxed);
     }
 }
@@ -209,15 +209,15 @@ mod tests {
         }
     }
 
-    fn tail(limit_entries: usize) -> Tail {
-        Tail::new(
-            &Recovered::default(),
+    fn tail(limit_entries: usize) -> TailCache {
+        TailCache::new(
+            &RecoveredLog::default(),
             limit_entries * ENTRY_OVERHEAD_BYTES,
             Arc::default(),
         )
     }
 
-    fn cached(tail: &Tail, index: u64) -> Option<Vec<u64>> {
+    fn cached(tail: &TailCache, index: u64) -> Option<Vec<u64>> {
         match tail.look_up(index, u64::MAX, usize::MAX) {
             Lookup::Cached(entries) => Some(entries.iter().map(|entry| entry.log_id.index).collect()),
             Lookup::OnDiskUntil(_) | Lookup::BeginsAt(_) | Lookup::End => None,
@@ -225,28 +225,28 @@ mod tests {
     }
 
     #[test]
-    fn entries_leave_the_memory_only_once_they_are_on_disk() {
+    fn entries_are_evicted_only_after_flush() {
         let mut tail = tail(2);
         tail.append(&[blank(1), blank(2), blank(3)], 1);
         tail.append(&[blank(4)], 2);
         assert_eq!(cached(&tail, 1), Some(vec![1, 2, 3, 4]));
-        tail.written(1);
+        tail.mark_flushed(1);
         assert_eq!(cached(&tail, 3), Some(vec![3, 4]));
         assert!(matches!(tail.look_up(1, 9, 0), Lookup::OnDiskUntil(3)));
     }
 
     #[test]
-    fn rewritten_entry_is_not_taken_for_the_one_it_replaced() {
+    fn rewritten_entry_survives_flush_of_replaced_entry() {
         let mut tail = tail(0);
         tail.append(&[blank(1), blank(2)], 1);
         tail.truncate_after(Some(log_id(1)));
         tail.append(&[blank(2)], 2);
-        tail.written(1);
+        tail.mark_flushed(1);
         assert_eq!(cached(&tail, 2), Some(vec![2]));
     }
 
     #[test]
-    fn answer_stops_at_the_byte_limit_but_is_never_empty() {
+    fn lookup_respects_byte_limit_but_returns_one_entry() {
         let mut tail = tail(9);
         tail.append(&[blank(1), blank(2), blank(3)], 1);
         let length = |limit| match tail.look_up(1, 9, limit) {
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn purge_beyond_the_end_moves_the_end() {
+    fn purge_past_end_advances_last_log_id() {
         let mut tail = tail(9);
         tail.append(&[blank(1)], 1);
         tail.purge(log_id(5));

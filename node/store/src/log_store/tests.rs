@@ -12,14 +12,14 @@ use openraft::type_config::TypeConfigExt as _;
 use openraft::{RaftLogReader as _, RaftSnapshotBuilder as _};
 
 use super::database;
-use super::flusher::Write;
+use super::flusher::LogWrite;
 use crate::Store;
 use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig, Vote};
-use crate::test_store::{child_folder, crash_in, log_id, open};
+use crate::test_store::{child_dir, log_id, open, run_crashing_child};
 
 /// One call of the log.
 #[derive(Clone, Copy, Debug)]
-enum Call {
+enum LogOp {
     /// Entries from and up to these indexes, of this term.
     Append(u64, u64, u64),
     /// The same; all of them are known to be committed before they are durable.
@@ -29,27 +29,27 @@ enum Call {
     /// Builds a snapshot of the state as of this index first.
     Purge(u64),
     /// Waits until everything is durable, the floor included.
-    Settle,
+    Barrier,
 }
 
-const SCRIPT: [Call; 13] = [
-    Call::Append(0, 3, 3),
-    Call::Vote(3),
-    Call::Append(4, 6, 3),
+const SCRIPT: [LogOp; 13] = [
+    LogOp::Append(0, 3, 3),
+    LogOp::Vote(3),
+    LogOp::Append(4, 6, 3),
     // From here on the floor knows of entry 6, so the truncation must lower it first.
-    Call::Settle,
-    Call::TruncateAfter(4),
-    Call::Settle,
-    Call::Append(5, 7, 4),
-    Call::Vote(5),
-    Call::Purge(3),
+    LogOp::Barrier,
+    LogOp::TruncateAfter(4),
+    LogOp::Barrier,
+    LogOp::Append(5, 7, 4),
+    LogOp::Vote(5),
+    LogOp::Purge(3),
     // Of a leader that nobody followed. What replaces it is older, and was committed by others.
-    Call::Append(8, 8, 9),
-    Call::Settle,
-    Call::TruncateAfter(7),
-    Call::AppendCommitted(8, 9, 6),
+    LogOp::Append(8, 8, 9),
+    LogOp::Barrier,
+    LogOp::TruncateAfter(7),
+    LogOp::AppendCommitted(8, 9, 6),
 ];
-const STEPS: [&str; 4] = [
+const CRASH_POINTS: [&str; 4] = [
     "log-before-write",
     "log-after-write",
     "log-before-floor",
@@ -58,7 +58,7 @@ const STEPS: [&str; 4] = [
 
 /// What a log holds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Content {
+struct LogContents {
     entries: Vec<LogId>,
     vote: Option<Vote>,
     purged: Option<LogId>,
@@ -71,24 +71,24 @@ fn id(term: u64, index: u64) -> LogId {
     }
 }
 
-impl Content {
-    fn after(mut self, call: Call) -> Self {
-        match call {
-            Call::Append(first, last, term) | Call::AppendCommitted(first, last, term) => {
+impl LogContents {
+    fn after(mut self, op: LogOp) -> Self {
+        match op {
+            LogOp::Append(first, last, term) | LogOp::AppendCommitted(first, last, term) => {
                 self.entries.extend((first..=last).map(|index| id(term, index)));
             }
-            Call::Vote(term) => self.vote = Some(Vote::new(term, 1)),
-            Call::TruncateAfter(last) => self.entries.retain(|entry| entry.index <= last),
-            Call::Purge(upto) => {
+            LogOp::Vote(term) => self.vote = Some(Vote::new(term, 1)),
+            LogOp::TruncateAfter(last) => self.entries.retain(|entry| entry.index <= last),
+            LogOp::Purge(upto) => {
                 self.purged = self.entries.iter().find(|entry| entry.index == upto).copied();
                 self.entries.retain(|entry| entry.index > upto);
             }
-            Call::Settle => {}
+            LogOp::Barrier => {}
         }
         self
     }
 
-    async fn of(store: &mut Store) -> Self {
+    async fn read_from(store: &mut Store) -> Self {
         let state = store.log.get_log_state().await.expect("the log's bounds");
         let entries = store.log.try_get_log_entries(..).await.expect("the entries");
         let entries: Vec<LogId> = entries.iter().map(Entry::log_id).collect();
@@ -111,23 +111,23 @@ async fn append(store: &mut Store, first: u64, last: u64, term: u64) -> OneshotR
     done
 }
 
-async fn run(store: &mut Store, call: Call) {
-    match call {
-        Call::Append(first, last, term) => {
+async fn run(store: &mut Store, op: LogOp) {
+    match op {
+        LogOp::Append(first, last, term) => {
             let durable = append(store, first, last, term).await;
             durable.await.expect("an answer").expect("durable entries");
         }
-        Call::AppendCommitted(first, last, term) => {
+        LogOp::AppendCommitted(first, last, term) => {
             let durable = append(store, first, last, term).await;
             store.log.save_committed(Some(id(term, last))).await.expect("noted");
             durable.await.expect("an answer").expect("durable entries");
         }
-        Call::Vote(term) => store.log.save_vote(&Vote::new(term, 1)).await.expect("a durable vote"),
-        Call::TruncateAfter(last) => {
+        LogOp::Vote(term) => store.log.save_vote(&Vote::new(term, 1)).await.expect("a durable vote"),
+        LogOp::TruncateAfter(last) => {
             let truncated = store.log.truncate_after(Some(id(3, last))).await;
             truncated.expect("a truncation");
         }
-        Call::Purge(upto) => {
+        LogOp::Purge(upto) => {
             let applied = (0..=upto).map(|index| Ok((Entry::new_blank(log_id(index)), None)));
             let applied = futures::stream::iter(applied.collect::<Vec<_>>());
             store.state_machine.apply(applied).await.expect("an applied log");
@@ -135,62 +135,62 @@ async fn run(store: &mut Store, call: Call) {
             builder.build_snapshot().await.expect("a snapshot");
             store.log.purge(log_id(upto)).await.expect("a purge");
         }
-        Call::Settle => store.log.close().await.expect("settled"),
+        LogOp::Barrier => store.log.close().await.expect("settled"),
     }
 }
 
-fn is_answered_when_durable(call: Call) -> bool {
-    match call {
-        Call::Append(..) | Call::AppendCommitted(..) | Call::Vote(_) | Call::Settle => true,
-        Call::TruncateAfter(_) | Call::Purge(_) => false,
+fn waits_for_durability(op: LogOp) -> bool {
+    match op {
+        LogOp::Append(..) | LogOp::AppendCommitted(..) | LogOp::Vote(_) | LogOp::Barrier => true,
+        LogOp::TruncateAfter(_) | LogOp::Purge(_) => false,
     }
 }
 
 #[tokio::test]
 async fn child_writes() {
-    let Some(folder) = child_folder() else { return };
-    let mut answered = OpenOptions::new()
+    let Some(dir) = child_dir() else { return };
+    let mut acknowledged = OpenOptions::new()
         .create(true)
         .append(true)
-        .open(folder.join("answered"))
+        .open(dir.join("answered"))
         .expect("a file");
-    let mut store = open(&folder.join("data"));
-    for (number, call) in SCRIPT.into_iter().enumerate() {
-        run(&mut store, call).await;
-        if is_answered_when_durable(call) {
-            writeln!(answered, "{}", number + 1).expect("a line");
+    let mut store = open(&dir.join("data"));
+    for (number, op) in SCRIPT.into_iter().enumerate() {
+        run(&mut store, op).await;
+        if waits_for_durability(op) {
+            writeln!(acknowledged, "{}", number + 1).expect("a line");
         }
     }
     store.log.close().await.expect("a clean end");
 }
 
 /// How many calls of the script are known to be done.
-fn answered(folder: &Path) -> usize {
-    let lines = std::fs::read_to_string(folder.join("answered")).unwrap_or_default();
+fn acknowledged_steps(dir: &Path) -> usize {
+    let lines = std::fs::read_to_string(dir.join("answered")).unwrap_or_default();
     lines.lines().last().map_or(0, |last| last.parse().expect("a number"))
 }
 
 #[tokio::test]
-async fn crash_at_any_step_of_any_write_keeps_what_was_answered() {
-    let mut states = vec![Content::default()];
-    for call in SCRIPT {
+async fn crash_at_any_point_keeps_acknowledged_writes() {
+    let mut states = vec![LogContents::default()];
+    for op in SCRIPT {
         let before = states.last().cloned().unwrap_or_default();
-        states.push(before.after(call));
+        states.push(before.after(op));
     }
-    for step in STEPS {
+    for step in CRASH_POINTS {
         let mut crashes = 0;
         loop {
-            let folder = tempfile::tempdir().expect("a folder");
+            let dir = tempfile::tempdir().expect("a folder");
             let at = format!("{step}:{}", crashes + 1);
-            let finished = crash_in("log_store::tests::child_writes", &at, folder.path()).success();
-            let mut store = open(&folder.path().join("data"));
-            let found = Content::of(&mut store).await;
+            let finished = run_crashing_child("log_store::tests::child_writes", &at, dir.path()).success();
+            let mut store = open(&dir.path().join("data"));
+            let found = LogContents::read_from(&mut store).await;
             let committed = store.log.read_committed().await.expect("a read");
             assert!(
                 committed.is_none_or(|committed| found.entries.contains(&committed)),
                 "{at}: {committed:?} is committed, found {found:?}"
             );
-            let done = answered(folder.path());
+            let done = acknowledged_steps(dir.path());
             assert!(
                 states[done..].contains(&found),
                 "{at}: {done} answered, found {found:?}"
@@ -206,28 +206,28 @@ async fn crash_at_any_step_of_any_write_keeps_what_was_answered() {
 }
 
 #[tokio::test]
-async fn committed_is_durable_with_the_next_append() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut store = open(folder.path());
-    run(&mut store, Call::Append(0, 3, 3)).await;
+async fn committed_index_is_saved_with_next_append() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = open(dir.path());
+    run(&mut store, LogOp::Append(0, 3, 3)).await;
     store.log.save_committed(Some(id(3, 2))).await.expect("queued");
-    run(&mut store, Call::Append(4, 4, 3)).await;
+    run(&mut store, LogOp::Append(4, 4, 3)).await;
     drop(store);
-    let committed = open(folder.path()).log.read_committed().await.expect("a read");
+    let committed = open(dir.path()).log.read_committed().await.expect("a read");
     assert_eq!(committed, Some(id(3, 2)));
 }
 
 #[tokio::test]
-async fn commit_index_is_saved_when_the_log_is_idle() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut store = open(folder.path());
-    run(&mut store, Call::Append(0, 3, 3)).await;
+async fn commit_index_is_saved_when_log_is_idle() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = open(dir.path());
+    run(&mut store, LogOp::Append(0, 3, 3)).await;
     // Twice: it may advance again without another append.
     for index in [2, 3] {
         let (committed, syncs) = (Some(id(3, index)), store.stats.wal_syncs());
         store.log.save_committed(committed).await.expect("noted");
         let deadline = Instant::now() + Duration::from_secs(30);
-        let saved = || database::recover(&store.log.shared.database).expect("a read").committed;
+        let saved = || database::recover(&store.log.inner.database).expect("a read").committed;
         while saved() != committed {
             assert!(Instant::now() < deadline, "{:?} is saved, not {index}", saved());
             std::thread::sleep(Duration::from_millis(10));
@@ -237,10 +237,10 @@ async fn commit_index_is_saved_when_the_log_is_idle() {
 }
 
 #[tokio::test]
-async fn entry_that_does_not_follow_the_log_is_refused() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut store = open(folder.path());
-    run(&mut store, Call::Append(0, 3, 3)).await;
+async fn append_with_gap_is_rejected() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = open(dir.path());
+    run(&mut store, LogOp::Append(0, 3, 3)).await;
     let gap = store.log.append([Entry::new_blank(id(3, 5))], IOFlushed::noop()).await;
     assert_eq!(gap.map_err(|error| error.kind()), Err(std::io::ErrorKind::InvalidInput));
     let state = store.log.get_log_state().await.expect("the log's bounds");
@@ -248,24 +248,24 @@ async fn entry_that_does_not_follow_the_log_is_refused() {
 }
 
 #[tokio::test]
-async fn every_answered_write_was_synced_by_rocksdb() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut store = open(folder.path());
+async fn every_acknowledged_write_syncs_wal() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = open(dir.path());
     let before = store.stats.wal_syncs();
     for index in 0..10 {
-        run(&mut store, Call::Append(index, index, 3)).await;
+        run(&mut store, LogOp::Append(index, index, 3)).await;
         assert!(store.stats.wal_syncs() > before + index, "append {index}");
     }
     let before = store.stats.wal_syncs();
-    run(&mut store, Call::Vote(4)).await;
+    run(&mut store, LogOp::Vote(4)).await;
     assert!(store.stats.wal_syncs() > before, "vote");
 }
 
 #[tokio::test]
-async fn nothing_is_accepted_after_a_fault() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut store = open(folder.path());
-    run(&mut store, Call::Append(0, 3, 3)).await;
+async fn all_writes_fail_after_fault() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = open(dir.path());
+    run(&mut store, LogOp::Append(0, 3, 3)).await;
     let first = store.fault.raise("write the log", &"no space left");
     assert_eq!(
         store.fault.raise("write the log", &"another"),
@@ -284,28 +284,28 @@ async fn nothing_is_accepted_after_a_fault() {
     assert!(store.state_machine.apply(entries).await.is_err());
     assert_eq!(store.fault.wait().await, first);
     drop(store);
-    let found = Content::of(&mut open(folder.path())).await;
-    assert_eq!(found, Content::default().after(Call::Append(0, 3, 3)));
+    let found = LogContents::read_from(&mut open(dir.path())).await;
+    assert_eq!(found, LogContents::default().after(LogOp::Append(0, 3, 3)));
 }
 
 /// An append as the thread finds it when the fault came between the check and the queue: however fast the thread is, it
 /// comes to this one after the fault.
 fn queue_unchecked(store: &Store, index: u64, done: IOFlushed<TypeConfig>) {
-    let write = Write::Append {
+    let write = LogWrite::Append {
         entries: vec![Entry::new_blank(id(3, index))],
         bytes: 0,
-        number: index + 1,
+        sequence: index + 1,
         committed: None,
         done,
     };
-    store.log.shared.queue.send(write).expect("the thread runs");
+    store.log.inner.queue.send(write).expect("the thread runs");
 }
 
 #[tokio::test]
-async fn append_that_was_queued_before_a_fault_is_answered_with_it() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut store = open(folder.path());
-    let mut answers = Vec::new();
+async fn append_queued_before_fault_reports_fault() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = open(dir.path());
+    let mut receivers = Vec::new();
     for index in 0..100 {
         let (flushed, done) = TypeConfig::oneshot();
         let appended = store
@@ -313,27 +313,27 @@ async fn append_that_was_queued_before_a_fault_is_answered_with_it() {
             .append([Entry::new_blank(id(3, index))], IOFlushed::signal(flushed))
             .await;
         if appended.is_ok() {
-            answers.push(done);
+            receivers.push(done);
         }
         if index == 50 {
             store.fault.raise("write the log", &"no space left");
             let (flushed, done) = TypeConfig::oneshot();
             queue_unchecked(&store, 51, IOFlushed::signal(flushed));
-            answers.push(done);
+            receivers.push(done);
         }
     }
-    let (mut durable, mut refused) = (0, 0);
-    for answer in answers {
-        match answer.await.expect("everybody is answered") {
+    let (mut durable, mut failed) = (0, 0);
+    for receiver in receivers {
+        match receiver.await.expect("everybody is answered") {
             Ok(()) => durable += 1,
             Err(error) => {
                 assert!(error.to_string().contains("no space left"), "{error}");
-                refused += 1;
+                failed += 1;
             }
         }
     }
-    assert!(refused > 0, "somebody waited behind the fault");
+    assert!(failed > 0, "somebody waited behind the fault");
     drop(store);
-    let found = Content::of(&mut open(folder.path())).await.entries.len();
+    let found = LogContents::read_from(&mut open(dir.path())).await.entries.len();
     assert!(found >= durable, "{durable} were acknowledged, {found} are there");
 }

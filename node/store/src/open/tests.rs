@@ -15,11 +15,11 @@ use crate::test_store::{append_up_to, log_id, open, write};
 /// What others have committed, of term 3.
 const APPLIED: u64 = 8;
 /// Term and last index of entries that the log did not get to forget: of an older and of a newer leader that nobody followed.
-const REPLACED: [(u64, u64); 4] = [(2, 12), (4, 12), (4, APPLIED), (4, 6)];
+const SUPERSEDED_TAILS: [(u64, u64); 4] = [(2, 12), (4, 12), (4, APPLIED), (4, 6)];
 
-async fn folder_with_log(term: u64, last: u64) -> TempDir {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut store = open(folder.path());
+async fn dir_with_log(term: u64, last: u64) -> TempDir {
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = open(dir.path());
     let entries = (0..=last).map(|index| Entry {
         log_id: LogId {
             leader_id: CommittedLeaderId { term, node_id: 1 },
@@ -33,12 +33,12 @@ async fn folder_with_log(term: u64, last: u64) -> TempDir {
         .append(entries.collect::<Vec<_>>(), IOFlushed::signal(flushed));
     appended.await.expect("the log takes entries");
     done.await.expect("an answer").expect("the log is durable");
-    folder
+    dir
 }
 
-async fn assert_goes_on_after_applied(folder: &Path) {
+async fn assert_log_resumes_after_applied(dir: &Path) {
     for _ in 0..2 {
-        let mut store = open(folder);
+        let mut store = open(dir);
         let initial = StorageHelper::new(&mut store.log, &mut store.state_machine)
             .with_id(1)
             .get_initial_state()
@@ -47,30 +47,27 @@ async fn assert_goes_on_after_applied(folder: &Path) {
         let log = store.log.get_log_state().await.expect("the log can be read");
         assert_eq!(log.last_log_id, Some(log_id(APPLIED)));
     }
-    append_up_to(&mut open(folder), APPLIED + 2).await;
+    append_up_to(&mut open(dir), APPLIED + 2).await;
 }
 
 #[tokio::test]
-async fn entries_that_others_had_replaced_before_a_crash_are_forgotten() {
-    for (term, last) in REPLACED {
-        let folder = folder_with_log(term, last).await;
-        write(&open(folder.path()), APPLIED, Vec::new());
-        assert_goes_on_after_applied(folder.path()).await;
+async fn entries_superseded_by_state_are_dropped_on_open() {
+    for (term, last) in SUPERSEDED_TAILS {
+        let dir = dir_with_log(term, last).await;
+        write(&open(dir.path()), APPLIED, Vec::new());
+        assert_log_resumes_after_applied(dir.path()).await;
     }
 }
 
 #[tokio::test]
-async fn entries_that_a_snapshot_was_about_to_replace_before_a_crash_are_forgotten() {
-    for (term, last) in REPLACED {
-        let (folder, leader_folder) = (
-            folder_with_log(term, last).await,
-            tempfile::tempdir().expect("a folder"),
-        );
-        let leader = open(leader_folder.path());
+async fn entries_superseded_by_snapshot_are_dropped_on_open() {
+    for (term, last) in SUPERSEDED_TAILS {
+        let (dir, leader_dir) = (dir_with_log(term, last).await, tempfile::tempdir().expect("a folder"));
+        let leader = open(leader_dir.path());
         write(&leader, APPLIED, Vec::new());
         build(&leader.stats.state).expect("a snapshot");
         drop(leader);
-        fs::rename(leader_folder.path().join("snapshots"), folder.path().join("snapshots")).expect("it can be moved");
-        assert_goes_on_after_applied(folder.path()).await;
+        fs::rename(leader_dir.path().join("snapshots"), dir.path().join("snapshots")).expect("it can be moved");
+        assert_log_resumes_after_applied(dir.path()).await;
     }
 }

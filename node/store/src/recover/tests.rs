@@ -12,11 +12,11 @@ use confman_store_samples::{cluster_id, time};
 use super::{recover, resume, set_aside};
 use crate::open::OpenError;
 use crate::rebuild::{NewCluster, RebuildError};
-use crate::test_store::{append_up_to, child_folder, crash_in, open, write};
-use crate::{Options, Rebuilt};
+use crate::test_store::{append_up_to, child_dir, open, run_crashing_child, write};
+use crate::{Options, RebuildSummary};
 
 /// Every step, with what a run after it finds: nothing of use, or something complete.
-const STEPS: [(&str, bool); 8] = [
+const CRASH_POINTS: [(&str, bool); 8] = [
     ("snapshot-before-manifest", false),
     ("recover-before-move", true),
     ("recover-between-moves:1", true),
@@ -39,8 +39,8 @@ fn new_cluster() -> NewCluster {
 }
 
 /// A volume of a cluster, applied up to entry 5 with a log that ends at 9.
-async fn volume(folder: &Path) {
-    let mut store = open(folder);
+async fn create_volume(dir: &Path) {
+    let mut store = open(dir);
     store
         .identity
         .set_cluster_id(&cluster_id())
@@ -63,12 +63,12 @@ async fn volume(folder: &Path) {
     write(&store, 5, vec![Change::PutCluster(record)]);
 }
 
-async fn run(folder: &Path) -> Result<Option<Rebuilt>, RebuildError> {
-    recover(folder, &Options::default(), &cluster_id(), &new_cluster()).await
+async fn run(dir: &Path) -> Result<Option<RebuildSummary>, RebuildError> {
+    recover(dir, &Options::default(), &cluster_id(), &new_cluster()).await
 }
 
-fn assert_recovered(folder: &Path, step: &str) {
-    let store = open(folder);
+fn assert_recovered(dir: &Path, step: &str) {
+    let store = open(dir);
     let new = new_cluster().cluster_id;
     assert_eq!(store.identity.get().cluster_id.as_ref(), Some(&new), "{step}");
     let cluster = store.reader.cluster().expect("a record");
@@ -88,28 +88,28 @@ fn assert_recovered(folder: &Path, step: &str) {
 
 #[tokio::test]
 async fn child_recovers() {
-    let Some(place) = child_folder() else { return };
-    run(&place).await.expect("a recovery");
+    let Some(dir) = child_dir() else { return };
+    run(&dir).await.expect("a recovery");
 }
 
 #[tokio::test]
-async fn a_recovery_that_dies_at_any_step_is_run_again() {
-    for (step, is_complete) in STEPS {
-        let place = tempfile::tempdir().expect("a folder");
-        volume(place.path()).await;
-        let status = crash_in("recover::tests::child_recovers", step, place.path());
+async fn recovery_succeeds_after_crash_at_any_step() {
+    for (step, is_complete) in CRASH_POINTS {
+        let dir = tempfile::tempdir().expect("a folder");
+        create_volume(dir.path()).await;
+        let status = run_crashing_child("recover::tests::child_recovers", step, dir.path());
         assert!(!status.success(), "{step} was not reached");
         if step != "snapshot-before-manifest" {
-            let refused = crate::open(place.path(), &Options::default()).err();
+            let result = crate::open(dir.path(), &Options::default()).err();
             assert!(
-                matches!(refused, Some(OpenError::Recovering { .. })),
-                "{step}: {refused:?}"
+                matches!(result, Some(OpenError::Recovering { .. })),
+                "{step}: {result:?}"
             );
         }
-        let recovered = run(place.path()).await.expect(step);
+        let recovered = run(dir.path()).await.expect(step);
         assert_eq!(recovered.is_none(), is_complete, "{step}");
-        assert_recovered(place.path(), step);
-        let again = run(place.path()).await;
+        assert_recovered(dir.path(), step);
+        let again = run(dir.path()).await;
         assert!(
             matches!(again, Err(RebuildError::OtherCluster { .. })),
             "{step}: {again:?}"
@@ -118,32 +118,32 @@ async fn a_recovery_that_dies_at_any_step_is_run_again() {
 }
 
 #[tokio::test]
-async fn an_interrupted_run_is_gone_on_with_by_the_same_arguments_only() {
-    let place = tempfile::tempdir().expect("a folder");
-    volume(place.path()).await;
-    crash_in("recover::tests::child_recovers", "recover-before-move", place.path());
+async fn interrupted_recovery_resumes_only_with_same_arguments() {
+    let dir = tempfile::tempdir().expect("a folder");
+    create_volume(dir.path()).await;
+    run_crashing_child("recover::tests::child_recovers", "recover-before-move", dir.path());
     let other = NewCluster {
         address: "confman-1:8445".to_owned(),
         ..new_cluster()
     };
-    let refused = resume(place.path(), Some(&cluster_id()), &other);
-    assert!(matches!(refused, Err(RebuildError::OtherRun { .. })), "{refused:?}");
-    assert_eq!(run(place.path()).await.expect("it goes on"), None);
-    assert_recovered(place.path(), "other arguments");
+    let result = resume(dir.path(), Some(&cluster_id()), &other);
+    assert!(matches!(result, Err(RebuildError::OtherRun { .. })), "{result:?}");
+    assert_eq!(run(dir.path()).await.expect("it goes on"), None);
+    assert_recovered(dir.path(), "other arguments");
 }
 
 #[tokio::test]
-async fn a_node_of_the_lost_cluster_begins_anew_and_no_other_does() {
-    let place = tempfile::tempdir().expect("a folder");
-    assert!(!set_aside(place.path(), &cluster_id()).expect("an empty volume is no fault"));
-    volume(place.path()).await;
+async fn set_aside_resets_only_lost_cluster_volumes() {
+    let dir = tempfile::tempdir().expect("a folder");
+    assert!(!set_aside(dir.path(), &cluster_id()).expect("an empty volume is no fault"));
+    create_volume(dir.path()).await;
     let other = new_cluster().cluster_id;
-    assert!(!set_aside(place.path(), &other).expect("it can be read"));
-    let before = open(place.path()).identity.get();
-    assert!(set_aside(place.path(), &cluster_id()).expect("it can be moved"));
-    let after = open(place.path());
+    assert!(!set_aside(dir.path(), &other).expect("it can be read"));
+    let before = open(dir.path()).identity.get();
+    assert!(set_aside(dir.path(), &cluster_id()).expect("it can be moved"));
+    let after = open(dir.path());
     assert_eq!((after.identity.get().cluster_id, after.reader.applied()), (None, None));
     assert_ne!(after.identity.get().node_id, before.node_id);
-    let kept = place.path().join(format!("before-recovery-{}", cluster_id()));
+    let kept = dir.path().join(format!("before-recovery-{}", cluster_id()));
     assert!(kept.join("log").exists() && kept.join("identity").exists());
 }

@@ -10,21 +10,21 @@ use confman_core::causes::with_causes;
 use openraft::RaftSnapshotBuilder;
 use rocksdb::checkpoint::Checkpoint;
 
-use super::BUILDING;
+use super::BUILDING_PREFIX;
 use crate::codec::AppliedRow;
 use crate::generation::Generation;
 use crate::model::{SnapshotFile, SnapshotManifest, SnapshotMeta, TypeConfig};
-use crate::snapshot_dir::{FILES, Snapshot, SnapshotDir, SnapshotError, folder_name, is_state_file, seal};
-use crate::state::StateShared;
+use crate::snapshot_dir::{FILES, Snapshot, SnapshotDir, SnapshotError, dir_name, is_state_file, write_manifest};
+use crate::state::SharedState;
 use crate::{crash_point, durable};
 
 /// Builds one snapshot for openraft.
 pub struct SnapshotBuilder {
-    shared: Arc<StateShared>,
+    shared: Arc<SharedState>,
 }
 
 impl SnapshotBuilder {
-    pub(crate) fn new(shared: Arc<StateShared>) -> Self {
+    pub(crate) fn new(shared: Arc<SharedState>) -> Self {
         Self { shared }
     }
 }
@@ -48,59 +48,57 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 
 /// Makes the state as it is now the newest snapshot. The checkpoint flushes the state, so that what the snapshot covers
 /// is durable in both, and the log up to there may be purged. Blocking.
-pub(crate) fn build(shared: &StateShared) -> Result<SnapshotDir, SnapshotError> {
-    let _one_at_a_time = shared.making_snapshot.lock();
-    let published = shared.published();
+pub(crate) fn build(shared: &SharedState) -> Result<SnapshotDir, SnapshotError> {
+    let _guard = shared.snapshot_lock.lock();
+    let visible = shared.visible();
     let current = shared.snapshot.lock().clone();
     if let Some(current) = &current
-        && current.manifest().meta.last_log_id >= published.applied.last_applied
+        && current.manifest().meta.last_log_id >= visible.applied.last_applied
     {
         return Ok(current.clone());
     }
-    let log_bytes = shared.counters.log_bytes_now();
-    let folder = shared.snapshots_folder.join(format!("{BUILDING}state"));
-    let manifest = checkpoint(&published.generation, &folder, current.as_ref())?;
-    seal(&folder, &manifest)?;
+    let log_bytes = shared.counters.total_log_bytes();
+    let dir = shared.snapshots_dir.join(format!("{BUILDING_PREFIX}state"));
+    let manifest = create_checkpoint(&visible.generation, &dir, current.as_ref())?;
+    write_manifest(&dir, &manifest)?;
     crash_point::reach("build-before-rename");
-    let snapshot = adopt(shared, &folder, manifest)?;
-    shared.counters.snapshot_made(log_bytes);
+    let snapshot = promote_to_newest(shared, &dir, manifest)?;
+    shared.counters.record_snapshot(log_bytes);
     Ok(snapshot)
 }
 
 /// Moves a finished snapshot to its place and makes it the newest one.
-pub(super) fn adopt(
-    shared: &StateShared,
-    folder: &Path,
+pub(super) fn promote_to_newest(
+    shared: &SharedState,
+    dir: &Path,
     manifest: SnapshotManifest,
 ) -> Result<SnapshotDir, SnapshotError> {
-    let place = shared
-        .snapshots_folder
-        .join(folder_name(manifest.meta.last_log_id.as_ref()));
-    if place.exists() {
+    let target = shared.snapshots_dir.join(dir_name(manifest.meta.last_log_id.as_ref()));
+    if target.exists() {
         // Left by a crash before it became the newest, and not known to anybody.
-        fs::remove_dir_all(&place).map_err(SnapshotError::file("remove", &place))?;
+        fs::remove_dir_all(&target).map_err(SnapshotError::file("remove", &target))?;
     }
-    durable::publish_dir(folder, &place).map_err(SnapshotError::file("rename", folder))?;
+    durable::rename_and_sync(dir, &target).map_err(SnapshotError::file("rename", dir))?;
     crash_point::reach("snapshot-after-rename");
-    let snapshot = SnapshotDir::new(place, manifest);
+    let snapshot = SnapshotDir::new(target, manifest);
     if let Some(previous) = shared.snapshot.lock().replace(snapshot.clone()) {
-        previous.doom();
+        previous.mark_for_deletion();
     }
     // Nobody waits for the rest of it any more.
-    *shared.broken_off.lock() = None;
+    *shared.partial_snapshot.lock() = None;
     Ok(snapshot)
 }
 
-fn checkpoint(
+fn create_checkpoint(
     generation: &Generation,
-    folder: &Path,
+    dir: &Path,
     previous: Option<&SnapshotDir>,
 ) -> Result<SnapshotManifest, SnapshotError> {
-    if folder.exists() {
-        fs::remove_dir_all(folder).map_err(SnapshotError::file("remove", folder))?;
+    if dir.exists() {
+        fs::remove_dir_all(dir).map_err(SnapshotError::file("remove", dir))?;
     }
-    fs::create_dir(folder).map_err(SnapshotError::file("create", folder))?;
-    let files = folder.join(FILES);
+    fs::create_dir(dir).map_err(SnapshotError::file("create", dir))?;
+    let files = dir.join(FILES);
     Checkpoint::new(generation.database())
         .and_then(|checkpoint| checkpoint.create_checkpoint(&files))
         .map_err(SnapshotError::Checkpoint)?;
@@ -112,27 +110,27 @@ fn checkpoint(
         replica_hash: _,
         removed: _,
         kept: _,
-    } = Generation::peek(&files)?;
+    } = Generation::peek_applied(&files)?;
     Ok(SnapshotManifest {
         meta: SnapshotMeta {
             last_log_id: last_applied,
             last_membership: membership,
         },
-        files: describe(&files, previous)?,
+        files: describe_files(&files, previous)?,
     })
 }
 
 /// The files of a state in `folder`, each made durable; what does not belong to the state is removed. Only files that the
 /// `previous` snapshot has not are read: a state may be many gigabytes, and most of it has not changed.
-fn describe(folder: &Path, previous: Option<&SnapshotDir>) -> Result<Vec<SnapshotFile>, SnapshotError> {
+fn describe_files(dir: &Path, previous: Option<&SnapshotDir>) -> Result<Vec<SnapshotFile>, SnapshotError> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(folder).map_err(SnapshotError::file("list", folder))? {
-        let path = entry.map_err(SnapshotError::file("list", folder))?.path();
+    for entry in fs::read_dir(dir).map_err(SnapshotError::file("list", dir))? {
+        let path = entry.map_err(SnapshotError::file("list", dir))?.path();
         let name = path.file_name().map(|name| name.to_string_lossy().into_owned());
         match name.filter(|name| is_state_file(name)) {
             Some(name) => {
-                let known = previous.and_then(|previous| same_file(previous, &path, &name));
-                let described = known.map_or_else(|| measure(&path, name), Ok);
+                let known = previous.and_then(|previous| find_linked_file(previous, &path, &name));
+                let described = known.map_or_else(|| sync_and_checksum(&path, name), Ok);
                 found.push(described.map_err(SnapshotError::file("read", &path))?);
             }
             None => fs::remove_file(&path).map_err(SnapshotError::file("remove", &path))?,
@@ -144,25 +142,25 @@ fn describe(folder: &Path, previous: Option<&SnapshotDir>) -> Result<Vec<Snapsho
 
 /// What `previous` says of the file at `path`, if it has the very same one under another link: RocksDB never changes a table
 /// that is written.
-fn same_file(previous: &SnapshotDir, path: &Path, name: &str) -> Option<SnapshotFile> {
+fn find_linked_file(previous: &SnapshotDir, path: &Path, name: &str) -> Option<SnapshotFile> {
     let known = previous.manifest().files.iter().find(|file| file.name == name)?;
     let (old, new) = (fs::metadata(previous.file_path(name)).ok()?, fs::metadata(path).ok()?);
     let is_same = old.dev() == new.dev() && old.ino() == new.ino() && new.len() == known.length;
     is_same.then(|| known.clone())
 }
 
-fn measure(path: &Path, name: String) -> io::Result<SnapshotFile> {
+fn sync_and_checksum(path: &Path, name: String) -> io::Result<SnapshotFile> {
     let mut file = File::open(path)?;
     file.sync_all()?;
-    let mut piece = vec![0; 1 << 20];
+    let mut buffer = vec![0; 1 << 20];
     let mut length = 0;
     let mut crc32c = 0;
     loop {
-        let read = file.read(&mut piece)?;
+        let read = file.read(&mut buffer)?;
         if read == 0 {
             return Ok(SnapshotFile { name, length, crc32c });
         }
-        crc32c = crc32c::crc32c_append(crc32c, &piece[..read]);
+        crc32c = crc32c::crc32c_append(crc32c, &buffer[..read]);
         length += read as u64;
     }
 }

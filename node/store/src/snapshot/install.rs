@@ -11,51 +11,51 @@ use std::sync::Arc;
 use confman_core::causes::with_causes;
 use rocksdb::Cache;
 
-use super::build::adopt;
-use super::{BUILDING, INCOMING};
+use super::build::promote_to_newest;
+use super::{BUILDING_PREFIX, INCOMING_PREFIX};
 use crate::generation::Generation;
 use crate::model::{SnapshotFile, SnapshotMeta};
 use crate::options::Options;
-use crate::snapshot_dir::{FILES, SnapshotDir, SnapshotError, seal};
-use crate::state::{Published, StateShared};
+use crate::snapshot_dir::{FILES, SnapshotDir, SnapshotError, write_manifest};
+use crate::state::{SharedState, VisibleState};
 use crate::{crash_point, durable};
 
 const CURRENT: &str = "CURRENT";
-const GENERATION: &str = "gen-";
+const GENERATION_PREFIX: &str = "gen-";
 
 /// Replaces the state by the one in `snapshot`. Blocking.
-pub(crate) fn install(shared: &StateShared, meta: &SnapshotMeta, snapshot: &SnapshotDir) -> Result<(), SnapshotError> {
-    let _one_at_a_time = shared.making_snapshot.lock();
+pub(crate) fn install(shared: &SharedState, meta: &SnapshotMeta, snapshot: &SnapshotDir) -> Result<(), SnapshotError> {
+    let _guard = shared.snapshot_lock.lock();
     let announced = &snapshot.manifest().meta;
     if announced != meta {
-        return Err(other_state(announced, meta));
+        return Err(mismatch_error(announced, meta));
     }
-    let log_bytes = shared.counters.log_bytes_now();
-    let kept = keep(shared, snapshot)?;
-    let before = shared.published();
-    let number = generation_number(&shared.state_folder)? + 1;
-    let folder = shared.state_folder.join(format!("{GENERATION}{number}"));
-    copy_files(&kept, &folder)?;
+    let log_bytes = shared.counters.total_log_bytes();
+    let stored = store_as_newest(shared, snapshot)?;
+    let previous = shared.visible();
+    let number = current_generation(&shared.state_dir)? + 1;
+    let dir = shared.state_dir.join(format!("{GENERATION_PREFIX}{number}"));
+    copy_files(&stored, &dir)?;
     crash_point::reach("install-before-open");
-    let generation = shared.open_generation(&folder)?;
-    let state = Published::load(Arc::new(generation))?;
+    let generation = shared.open_generation(&dir)?;
+    let state = VisibleState::load(Arc::new(generation))?;
     let found = SnapshotMeta {
         last_log_id: state.applied.last_applied,
         last_membership: state.applied.membership.clone(),
     };
     if found != *meta {
-        return Err(other_state(&found, meta));
+        return Err(mismatch_error(&found, meta));
     }
     crash_point::reach("install-before-current");
-    point_to(&shared.state_folder, number)?;
+    set_current_generation(&shared.state_dir, number)?;
     crash_point::reach("install-after-current");
-    shared.publish(state);
-    before.generation.replaced();
-    shared.counters.snapshot_made(log_bytes);
+    shared.set_visible(state);
+    previous.generation.mark_replaced();
+    shared.counters.record_snapshot(log_bytes);
     Ok(())
 }
 
-fn other_state(found: &SnapshotMeta, announced: &SnapshotMeta) -> SnapshotError {
+fn mismatch_error(found: &SnapshotMeta, announced: &SnapshotMeta) -> SnapshotError {
     SnapshotError::OtherState {
         found: found.to_string(),
         announced: announced.to_string(),
@@ -63,21 +63,21 @@ fn other_state(found: &SnapshotMeta, announced: &SnapshotMeta) -> SnapshotError 
 }
 
 /// Makes `snapshot` this node's newest one, unless it is already.
-fn keep(shared: &StateShared, snapshot: &SnapshotDir) -> Result<SnapshotDir, SnapshotError> {
+fn store_as_newest(shared: &SharedState, snapshot: &SnapshotDir) -> Result<SnapshotDir, SnapshotError> {
     let current = shared.snapshot.lock().clone();
     if let Some(current) = current
         && current.manifest().meta == snapshot.manifest().meta
     {
         return Ok(current);
     }
-    let folder = shared.snapshots_folder.join(format!("{BUILDING}received"));
-    if folder.exists() {
-        fs::remove_dir_all(&folder).map_err(SnapshotError::file("remove", &folder))?;
+    let dir = shared.snapshots_dir.join(format!("{BUILDING_PREFIX}received"));
+    if dir.exists() {
+        fs::remove_dir_all(&dir).map_err(SnapshotError::file("remove", &dir))?;
     }
-    fs::create_dir(&folder).map_err(SnapshotError::file("create", &folder))?;
-    copy_files(snapshot, &folder.join(FILES))?;
-    seal(&folder, snapshot.manifest())?;
-    adopt(shared, &folder, snapshot.manifest().clone())
+    fs::create_dir(&dir).map_err(SnapshotError::file("create", &dir))?;
+    copy_files(snapshot, &dir.join(FILES))?;
+    write_manifest(&dir, snapshot.manifest())?;
+    promote_to_newest(shared, &dir, snapshot.manifest().clone())
 }
 
 /// Links the immutable files of `snapshot` into the new folder `to`, copies the others, and makes them durable.
@@ -87,7 +87,7 @@ fn copy_files(snapshot: &SnapshotDir, to: &Path) -> Result<(), SnapshotError> {
     }
     fs::create_dir(to).map_err(SnapshotError::file("create", to))?;
     for SnapshotFile { name, .. } in &snapshot.manifest().files {
-        let (from, target) = (snapshot.files().join(name), to.join(name));
+        let (from, target) = (snapshot.files_dir().join(name), to.join(name));
         let extension = from.extension();
         let immutable = extension.is_some_and(|extension| extension == "sst" || extension == "blob");
         let linked = immutable && fs::hard_link(&from, &target).is_ok();
@@ -103,66 +103,66 @@ fn copy_files(snapshot: &SnapshotDir, to: &Path) -> Result<(), SnapshotError> {
     }
 }
 
-fn point_to(state_folder: &Path, number: u64) -> Result<(), SnapshotError> {
-    let name = format!("{GENERATION}{number}\n");
-    durable::replace_file(state_folder, CURRENT, name.as_bytes())
-        .map_err(SnapshotError::file("write CURRENT in", state_folder))
+fn set_current_generation(state_dir: &Path, number: u64) -> Result<(), SnapshotError> {
+    let name = format!("{GENERATION_PREFIX}{number}\n");
+    durable::replace_file(state_dir, CURRENT, name.as_bytes())
+        .map_err(SnapshotError::file("write CURRENT in", state_dir))
 }
 
 /// Number of the live generation.
-fn generation_number(state_folder: &Path) -> Result<u64, SnapshotError> {
-    let path = state_folder.join(CURRENT);
+fn current_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
+    let path = state_dir.join(CURRENT);
     let content = fs::read_to_string(&path).map_err(SnapshotError::file("read", &path))?;
     let number = content
         .trim_end()
-        .strip_prefix(GENERATION)
+        .strip_prefix(GENERATION_PREFIX)
         .and_then(|number| number.parse().ok());
     number.ok_or(SnapshotError::NoCurrent { path })
 }
 
 /// Opens the live state and the newest snapshot, and removes what a crash left of others.
 pub(crate) fn open_state(
-    state_folder: &Path,
-    snapshots_folder: &Path,
+    state_dir: &Path,
+    snapshots_dir: &Path,
     options: &Options,
     cache: &Cache,
-) -> Result<(Published, Option<SnapshotDir>), SnapshotError> {
-    let number = if state_folder.join(CURRENT).exists() {
-        generation_number(state_folder)?
+) -> Result<(VisibleState, Option<SnapshotDir>), SnapshotError> {
+    let number = if state_dir.join(CURRENT).exists() {
+        current_generation(state_dir)?
     } else {
-        first_generation(state_folder)?
+        init_first_generation(state_dir)?
     };
-    let live = state_folder.join(format!("{GENERATION}{number}"));
-    for path in list(state_folder)? {
-        if name_of(&path).starts_with(GENERATION) && path != live {
+    let live = state_dir.join(format!("{GENERATION_PREFIX}{number}"));
+    for path in list_dir(state_dir)? {
+        if file_name(&path).starts_with(GENERATION_PREFIX) && path != live {
             fs::remove_dir_all(&path).map_err(SnapshotError::file("remove", &path))?;
         }
     }
-    let state = Published::load(Arc::new(Generation::open(&live, options, cache)?))?;
+    let state = VisibleState::load(Arc::new(Generation::open(&live, options, cache)?))?;
     // After the state: a snapshot that cannot be read is removed, and a newer program may have written both.
-    Ok((state, newest_snapshot(snapshots_folder)?))
+    Ok((state, load_newest_snapshot(snapshots_dir)?))
 }
 
-fn first_generation(state_folder: &Path) -> Result<u64, SnapshotError> {
-    let generations: Vec<String> = list(state_folder)?.iter().map(|path| name_of(path)).collect();
-    let first = format!("{GENERATION}1");
+fn init_first_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
+    let generations: Vec<String> = list_dir(state_dir)?.iter().map(|path| file_name(path)).collect();
+    let first = format!("{GENERATION_PREFIX}1");
     if generations
         .iter()
-        .any(|name| name.starts_with(GENERATION) && *name != first)
+        .any(|name| name.starts_with(GENERATION_PREFIX) && *name != first)
     {
         return Err(SnapshotError::NoCurrent {
-            path: state_folder.join(CURRENT),
+            path: state_dir.join(CURRENT),
         });
     }
-    point_to(state_folder, 1)?;
+    set_current_generation(state_dir, 1)?;
     Ok(1)
 }
 
-fn newest_snapshot(snapshots_folder: &Path) -> Result<Option<SnapshotDir>, SnapshotError> {
+fn load_newest_snapshot(snapshots_dir: &Path) -> Result<Option<SnapshotDir>, SnapshotError> {
     let mut newest: Option<SnapshotDir> = None;
-    for path in list(snapshots_folder)? {
-        let name = name_of(&path);
-        if name.starts_with(BUILDING) || name.starts_with(INCOMING) {
+    for path in list_dir(snapshots_dir)? {
+        let name = file_name(&path);
+        if name.starts_with(BUILDING_PREFIX) || name.starts_with(INCOMING_PREFIX) {
             fs::remove_dir_all(&path).map_err(SnapshotError::file("remove", &path))?;
             continue;
         }
@@ -174,7 +174,7 @@ fn newest_snapshot(snapshots_folder: &Path) -> Result<Option<SnapshotDir>, Snaps
                     other => (found, other),
                 };
                 if let Some(older) = older {
-                    older.doom();
+                    older.mark_for_deletion();
                 }
                 newest = Some(newer);
             }
@@ -187,15 +187,15 @@ fn newest_snapshot(snapshots_folder: &Path) -> Result<Option<SnapshotDir>, Snaps
     Ok(newest)
 }
 
-fn list(folder: &Path) -> Result<Vec<PathBuf>, SnapshotError> {
-    let entries = fs::read_dir(folder).map_err(SnapshotError::file("list", folder))?;
+fn list_dir(dir: &Path) -> Result<Vec<PathBuf>, SnapshotError> {
+    let entries = fs::read_dir(dir).map_err(SnapshotError::file("list", dir))?;
     entries
         .map(|entry| entry.map(|entry| entry.path()))
         .collect::<Result<_, _>>()
-        .map_err(SnapshotError::file("list", folder))
+        .map_err(SnapshotError::file("list", dir))
 }
 
-fn name_of(path: &Path) -> String {
+fn file_name(path: &Path) -> String {
     path.file_name()
         .map(|name| name.to_string_lossy().into_owned())
         .unwrap_or_default()

@@ -9,51 +9,54 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::INCOMING;
+use super::INCOMING_PREFIX;
 use crate::model::{SnapshotChunk, SnapshotFile, SnapshotManifest};
-use crate::snapshot_dir::{BrokenOff, FILES, SnapshotDir, SnapshotError, seal};
-use crate::state::StateShared;
+use crate::snapshot_dir::{FILES, PartialSnapshot, SnapshotDir, SnapshotError, write_manifest};
+use crate::state::SharedState;
 
 /// Where snapshots of others are received. Cheap to clone.
 #[derive(Clone)]
 pub struct SnapshotInbox {
-    shared: Arc<StateShared>,
-    received: Arc<AtomicU64>,
+    shared: Arc<SharedState>,
+    transfer_count: Arc<AtomicU64>,
 }
 
 impl SnapshotInbox {
-    pub(crate) fn new(shared: Arc<StateShared>) -> Self {
+    pub(crate) fn new(shared: Arc<SharedState>) -> Self {
         Self {
             shared,
-            received: Arc::default(),
+            transfer_count: Arc::default(),
         }
     }
 
     /// Numbers of the files of `manifest` that need not be sent.
-    pub fn there(&self, manifest: &SnapshotManifest) -> Vec<u32> {
-        self.find(manifest).into_iter().map(|(number, _)| number).collect()
+    pub fn existing_files(&self, manifest: &SnapshotManifest) -> Vec<u32> {
+        self.find_existing(manifest)
+            .into_iter()
+            .map(|(number, _)| number)
+            .collect()
     }
 
     /// The files of `manifest` that this node has: a transfer that broke off has brought them, or they are in its newest
     /// snapshot, which may have come from the same member.
-    fn find(&self, manifest: &SnapshotManifest) -> Vec<(u32, PathBuf)> {
-        let broken_off = self.shared.broken_off.lock();
+    fn find_existing(&self, manifest: &SnapshotManifest) -> Vec<(u32, PathBuf)> {
+        let partial = self.shared.partial_snapshot.lock();
         let newest = self.shared.snapshot.lock().clone();
-        let brought = broken_off.iter().flat_map(|BrokenOff { snapshot, complete }| {
+        let from_partial = partial.iter().flat_map(|PartialSnapshot { snapshot, complete }| {
             let files = (0..).zip(&snapshot.manifest().files);
-            let whole = files.filter(|(number, _)| complete.contains(number));
-            whole.map(move |(_, file)| (file, snapshot))
+            let finished = files.filter(|(number, _)| complete.contains(number));
+            finished.map(move |(_, file)| (file, snapshot))
         });
-        let own = newest
+        let from_newest = newest
             .iter()
             .flat_map(|newest| newest.manifest().files.iter().map(move |file| (file, newest)));
-        let there: HashMap<_, _> = brought
-            .chain(own)
-            .map(|(file, place)| (identity(file), place))
+        let available: HashMap<_, _> = from_partial
+            .chain(from_newest)
+            .map(|(file, source)| (file_identity(file), source))
             .collect();
         let wanted = (0..).zip(&manifest.files);
         wanted
-            .filter_map(|(number, file)| Some((number, there.get(&identity(file))?.file_path(&file.name))))
+            .filter_map(|(number, file)| Some((number, available.get(&file_identity(file))?.file_path(&file.name))))
             .collect()
     }
 
@@ -63,49 +66,49 @@ impl SnapshotInbox {
     /// If the manifest is refused, or there is no place.
     pub fn begin(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, SnapshotError> {
         manifest.check()?;
-        let number = self.received.fetch_add(1, Ordering::Relaxed);
-        let folder = self.shared.snapshots_folder.join(format!("{INCOMING}{number}"));
-        let files = folder.join(FILES);
+        let number = self.transfer_count.fetch_add(1, Ordering::Relaxed);
+        let dir = self.shared.snapshots_dir.join(format!("{INCOMING_PREFIX}{number}"));
+        let files = dir.join(FILES);
         fs::create_dir_all(&files).map_err(SnapshotError::file("create", &files))?;
-        let snapshot = SnapshotDir::new(folder, manifest);
+        let snapshot = SnapshotDir::new(dir, manifest);
         // Whatever happens to it, nobody needs the folder once it is installed or given up.
-        snapshot.doom();
+        snapshot.mark_for_deletion();
         let mut complete = BTreeSet::new();
-        for (number, from) in self.find(snapshot.manifest()) {
+        for (number, from) in self.find_existing(snapshot.manifest()) {
             let to = files.join(from.file_name().unwrap_or_default());
             // Not every file system has links.
-            let there = fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop));
-            there.map_err(SnapshotError::file("copy", &from))?;
+            let linked = fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop));
+            linked.map_err(SnapshotError::file("copy", &from))?;
             complete.insert(number);
         }
-        *self.shared.broken_off.lock() = None;
+        *self.shared.partial_snapshot.lock() = None;
         Ok(SnapshotReceiver {
             shared: Arc::clone(&self.shared),
             snapshot,
             complete,
-            file: 0,
+            file_index: 0,
             offset: 0,
             crc32c: 0,
-            open: None,
+            current_file: None,
         })
     }
 }
 
 /// What tells two files apart.
-fn identity(file: &SnapshotFile) -> (&str, u64, u32) {
+fn file_identity(file: &SnapshotFile) -> (&str, u64, u32) {
     (&file.name, file.length, file.crc32c)
 }
 
 /// One snapshot on its way in. Dropped before [`Self::finish`], it leaves what is complete for the next one.
 pub struct SnapshotReceiver {
-    shared: Arc<StateShared>,
+    shared: Arc<SharedState>,
     snapshot: SnapshotDir,
     /// Numbers of the files that are whole, those that were there before among them.
     complete: BTreeSet<u32>,
-    file: usize,
+    file_index: usize,
     offset: u64,
     crc32c: u32,
-    open: Option<File>,
+    current_file: Option<File>,
 }
 
 impl SnapshotReceiver {
@@ -115,8 +118,8 @@ impl SnapshotReceiver {
     /// If it does not follow the one before, or a file is not what its manifest says; the transfer is over then.
     pub fn write(&mut self, chunk: &SnapshotChunk) -> Result<(), SnapshotError> {
         self.finish_full_files()?;
-        let file = number(self.file);
-        let length = self.expected().map_or(0, |file| file.length);
+        let file = index_to_u32(self.file_index);
+        let length = self.expected_file().map_or(0, |file| file.length);
         let fits = self.offset + chunk.bytes.len() as u64 <= length;
         if chunk.file != file || chunk.offset != self.offset || !fits {
             return Err(SnapshotError::OutOfOrder {
@@ -141,28 +144,28 @@ impl SnapshotReceiver {
     /// If something is missing or damaged.
     pub fn finish(mut self) -> Result<SnapshotDir, SnapshotError> {
         self.finish_full_files()?;
-        if self.expected().is_some() {
+        if self.expected_file().is_some() {
             return Err(SnapshotError::Incomplete {
-                file: number(self.file),
+                file: index_to_u32(self.file_index),
             });
         }
-        seal(self.snapshot.folder(), self.snapshot.manifest())?;
+        write_manifest(self.snapshot.dir(), self.snapshot.manifest())?;
         self.complete.clear();
         Ok(self.snapshot.clone())
     }
 
-    fn expected(&self) -> Option<&SnapshotFile> {
-        self.snapshot.manifest().files.get(self.file)
+    fn expected_file(&self) -> Option<&SnapshotFile> {
+        self.snapshot.manifest().files.get(self.file_index)
     }
 
     fn path(&self) -> PathBuf {
-        let name = self.expected().map_or("", |file| &file.name);
-        self.snapshot.files().join(name)
+        let name = self.expected_file().map_or("", |file| &file.name);
+        self.snapshot.files_dir().join(name)
     }
 
     fn open_file(&mut self) -> Result<&mut File, SnapshotError> {
         let path = self.path();
-        match &mut self.open {
+        match &mut self.current_file {
             Some(file) => Ok(file),
             closed @ None => {
                 let file = File::create_new(&path).map_err(SnapshotError::file("create", &path))?;
@@ -173,9 +176,9 @@ impl SnapshotReceiver {
 
     /// Closes the current file and empty ones after it, as far as they are complete.
     fn finish_full_files(&mut self) -> Result<(), SnapshotError> {
-        while let Some(expected) = self.expected().cloned() {
-            if self.complete.contains(&number(self.file)) {
-                self.file += 1;
+        while let Some(expected) = self.expected_file().cloned() {
+            if self.complete.contains(&index_to_u32(self.file_index)) {
+                self.file_index += 1;
                 continue;
             }
             if self.offset < expected.length {
@@ -188,9 +191,9 @@ impl SnapshotReceiver {
             if self.crc32c != expected.crc32c {
                 return Err(SnapshotError::Damaged { name: expected.name });
             }
-            self.open = None;
-            self.complete.insert(number(self.file));
-            self.file += 1;
+            self.current_file = None;
+            self.complete.insert(index_to_u32(self.file_index));
+            self.file_index += 1;
             self.offset = 0;
             self.crc32c = 0;
         }
@@ -201,7 +204,7 @@ impl SnapshotReceiver {
 impl Drop for SnapshotReceiver {
     fn drop(&mut self) {
         if !self.complete.is_empty() {
-            *self.shared.broken_off.lock() = Some(BrokenOff {
+            *self.shared.partial_snapshot.lock() = Some(PartialSnapshot {
                 snapshot: self.snapshot.clone(),
                 complete: std::mem::take(&mut self.complete),
             });
@@ -209,6 +212,6 @@ impl Drop for SnapshotReceiver {
     }
 }
 
-fn number(file: usize) -> u32 {
+fn index_to_u32(file: usize) -> u32 {
     u32::try_from(file).expect("a manifest has at most MAX_FILES files")
 }

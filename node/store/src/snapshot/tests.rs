@@ -15,9 +15,9 @@ use super::{SnapshotChunk, SnapshotDir, SnapshotError, SnapshotFile, SnapshotMan
 use crate::Store;
 use crate::keys::Family;
 use crate::model::SnapshotMeta;
-use crate::test_store::{append_up_to, child_folder, crash_in, dump, log_id, open, write};
+use crate::test_store::{append_up_to, child_dir, dump, log_id, open, run_crashing_child, write};
 
-fn folder() -> TempDir {
+fn temp_dir() -> TempDir {
     tempfile::tempdir().expect("a folder")
 }
 
@@ -55,8 +55,8 @@ fn send(from: &SnapshotDir, to: &Store) -> Result<SnapshotDir, SnapshotError> {
     receiver.finish()
 }
 
-fn entries_of(folder: &Path) -> Vec<String> {
-    let entries = fs::read_dir(folder).expect("a folder");
+fn list_names(dir: &Path) -> Vec<String> {
+    let entries = fs::read_dir(dir).expect("a folder");
     let mut names: Vec<String> = entries
         .map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned())
         .collect();
@@ -65,9 +65,9 @@ fn entries_of(folder: &Path) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn installed_snapshot_is_the_state_it_was_built_from() {
-    let (leader_folder, follower_folder) = (folder(), folder());
-    let (mut leader, mut follower) = (open(leader_folder.path()), open(follower_folder.path()));
+async fn installed_snapshot_matches_source_state() {
+    let (leader_dir, follower_dir) = (temp_dir(), temp_dir());
+    let (mut leader, mut follower) = (open(leader_dir.path()), open(follower_dir.path()));
     fill(&mut leader, 50, 100).await;
     fill(&mut follower, 7, 3).await;
     let before = dump(&leader);
@@ -86,69 +86,69 @@ async fn installed_snapshot_is_the_state_it_was_built_from() {
     assert_eq!(follower.reader.applied().map(|position| position.index), Some(50));
     assert!(follower.reader.namespace(&path("/a")).is_some());
     drop(follower);
-    let mut follower = open(follower_folder.path());
+    let mut follower = open(follower_dir.path());
     assert_eq!(dump(&follower), before);
     let current = follower.state_machine.get_current_snapshot().await.expect("a read");
     assert_eq!(
         current.map(|snapshot| snapshot.meta),
         Some(built.manifest().meta.clone())
     );
-    assert_eq!(entries_of(&follower_folder.path().join("state")), ["CURRENT", "gen-2"]);
-    assert_eq!(entries_of(&follower_folder.path().join("snapshots")), ["50-3-1"]);
+    assert_eq!(list_names(&follower_dir.path().join("state")), ["CURRENT", "gen-2"]);
+    assert_eq!(list_names(&follower_dir.path().join("snapshots")), ["50-3-1"]);
 }
 
 #[tokio::test]
-async fn only_the_newest_snapshot_is_kept_and_only_as_long_as_needed() {
-    let place = folder();
-    let mut store = open(place.path());
-    let snapshots = place.path().join("snapshots");
+async fn old_snapshot_is_deleted_once_unused() {
+    let dir = temp_dir();
+    let mut store = open(dir.path());
+    let snapshots = dir.path().join("snapshots");
     fill(&mut store, 9, 3).await;
     let older = build(&mut store).await;
     fill(&mut store, 10, 3).await;
     let newer = build(&mut store).await;
     assert_eq!(
-        entries_of(&snapshots),
+        list_names(&snapshots),
         ["10-3-1", "9-3-1"],
         "somebody still reads the older one"
     );
     assert!(older.chunks(1 << 20, &[]).all(|chunk| chunk.is_ok()));
     drop(older);
-    assert_eq!(entries_of(&snapshots), ["10-3-1"]);
+    assert_eq!(list_names(&snapshots), ["10-3-1"]);
     let again = build(&mut store).await;
     assert_eq!(again.manifest(), newer.manifest(), "nothing was applied in between");
     drop((again, newer, store));
-    let mut store = open(place.path());
+    let mut store = open(dir.path());
     let current = store.state_machine.get_current_snapshot().await.expect("a read");
     assert_eq!(current.and_then(|snapshot| snapshot.meta.last_log_id), Some(log_id(10)));
 }
 
 #[tokio::test]
-async fn newest_of_the_snapshots_that_a_crash_left_is_found_by_its_number_and_not_by_its_name() {
-    let place = folder();
-    let mut store = open(place.path());
+async fn newest_snapshot_is_chosen_by_index_not_name() {
+    let dir = temp_dir();
+    let mut store = open(dir.path());
     fill(&mut store, 9, 3).await;
     // Nobody cleans up after a crash.
     std::mem::forget(build(&mut store).await);
     fill(&mut store, 10, 3).await;
     drop(build(&mut store).await);
     drop(store);
-    let snapshots = place.path().join("snapshots");
-    assert_eq!(entries_of(&snapshots), ["10-3-1", "9-3-1"]);
-    let mut store = open(place.path());
+    let snapshots = dir.path().join("snapshots");
+    assert_eq!(list_names(&snapshots), ["10-3-1", "9-3-1"]);
+    let mut store = open(dir.path());
     let current = store.state_machine.get_current_snapshot().await.expect("a read");
     assert_eq!(current.and_then(|snapshot| snapshot.meta.last_log_id), Some(log_id(10)));
-    assert_eq!(entries_of(&snapshots), ["10-3-1"]);
+    assert_eq!(list_names(&snapshots), ["10-3-1"]);
 }
 
 #[tokio::test]
-async fn reader_of_the_replaced_state_is_not_disturbed() {
-    let (leader_folder, follower_folder) = (folder(), folder());
-    let (mut leader, mut follower) = (open(leader_folder.path()), open(follower_folder.path()));
+async fn replaced_state_stays_readable_until_dropped() {
+    let (leader_dir, follower_dir) = (temp_dir(), temp_dir());
+    let (mut leader, mut follower) = (open(leader_dir.path()), open(follower_dir.path()));
     fill(&mut leader, 50, 10).await;
     fill(&mut follower, 7, 2).await;
     let built = build(&mut leader).await;
     let reader = follower.reader.clone();
-    let old = follower.stats.state.published();
+    let old = follower.stats.state.visible();
     install(&mut follower, &built.manifest().meta, built.clone()).await;
     assert_eq!(
         reader
@@ -164,16 +164,16 @@ async fn reader_of_the_replaced_state_is_not_disturbed() {
             .last_applied
             == Some(log_id(7))
     );
-    let state = follower_folder.path().join("state");
-    assert_eq!(entries_of(&state), ["CURRENT", "gen-1", "gen-2"]);
+    let state = follower_dir.path().join("state");
+    assert_eq!(list_names(&state), ["CURRENT", "gen-1", "gen-2"]);
     drop(old);
-    assert_eq!(entries_of(&state), ["CURRENT", "gen-2"]);
+    assert_eq!(list_names(&state), ["CURRENT", "gen-2"]);
 }
 
 #[tokio::test]
-async fn damaged_or_disordered_transfer_is_refused() {
-    let (leader_folder, follower_folder) = (folder(), folder());
-    let (mut leader, follower) = (open(leader_folder.path()), open(follower_folder.path()));
+async fn corrupt_or_out_of_order_transfer_is_rejected() {
+    let (leader_dir, follower_dir) = (temp_dir(), temp_dir());
+    let (mut leader, follower) = (open(leader_dir.path()), open(follower_dir.path()));
     fill(&mut leader, 50, 10).await;
     let built = build(&mut leader).await;
     let chunks: Vec<SnapshotChunk> = built.chunks(100, &[]).map(|chunk| chunk.expect("a piece")).collect();
@@ -194,24 +194,24 @@ async fn damaged_or_disordered_transfer_is_refused() {
     let result = begin().write(&chunks[1]);
     assert!(matches!(result, Err(SnapshotError::OutOfOrder { .. })), "{result:?}");
 
-    let mut endless = begin();
-    endless.write(&chunks[0]).expect("a piece");
+    let mut overflowing = begin();
+    overflowing.write(&chunks[0]).expect("a piece");
     let length = built.manifest().files[0].length;
     let too_much = SnapshotChunk {
         file: 0,
         offset: chunks[0].bytes.len() as u64,
         bytes: Bytes::from(vec![0; usize::try_from(length).expect("a small file")]),
     };
-    let result = endless.write(&too_much);
+    let result = overflowing.write(&too_much);
     assert!(matches!(result, Err(SnapshotError::OutOfOrder { .. })), "{result:?}");
 
     // What was whole of the last one is kept for the next.
-    drop((damaged, endless));
-    assert_eq!(entries_of(&follower_folder.path().join("snapshots")), ["incoming-2"]);
+    drop((damaged, overflowing));
+    assert_eq!(list_names(&follower_dir.path().join("snapshots")), ["incoming-2"]);
 }
 
 /// How many of the files with these numbers hold rows.
-fn tables(snapshot: &SnapshotDir, numbers: &[u32]) -> usize {
+fn count_sst_files(snapshot: &SnapshotDir, numbers: &[u32]) -> usize {
     let files = &snapshot.manifest().files;
     let names = numbers.iter().map(|number| &files[*number as usize].name);
     names.filter(|name| has_extension(name, "sst")).count()
@@ -224,47 +224,51 @@ fn has_extension(name: &str, extension: &str) -> bool {
 }
 
 #[tokio::test]
-async fn transfer_that_broke_off_goes_on_with_the_files_that_are_missing() {
-    let (leader_folder, follower_folder) = (folder(), folder());
-    let (mut leader, mut follower) = (open(leader_folder.path()), open(follower_folder.path()));
+async fn interrupted_transfer_resumes_with_missing_files() {
+    let (leader_dir, follower_dir) = (temp_dir(), temp_dir());
+    let (mut leader, mut follower) = (open(leader_dir.path()), open(follower_dir.path()));
     fill(&mut leader, 50, 10).await;
     let first = build(&mut leader).await;
-    assert_eq!(follower.inbox.there(first.manifest()), [0; 0]);
+    assert_eq!(follower.inbox.existing_files(first.manifest()), [0; 0]);
     let last = u32::try_from(first.manifest().files.len() - 1).expect("few files");
-    let mut broken = follower.inbox.begin(first.manifest().clone()).expect("a receiver");
+    let mut interrupted = follower.inbox.begin(first.manifest().clone()).expect("a receiver");
     for chunk in first.chunks(100, &[]).map(|chunk| chunk.expect("a piece")) {
         if chunk.file < last {
-            broken.write(&chunk).expect("it follows");
+            interrupted.write(&chunk).expect("it follows");
         }
     }
-    let result = broken.finish();
+    let result = interrupted.finish();
     assert!(matches!(result, Err(SnapshotError::Incomplete { file }) if file == last));
 
     // Meanwhile the leader has gone on: what it wrote before did not change.
     fill(&mut leader, 51, 3).await;
     let second = build(&mut leader).await;
-    let there = follower.inbox.there(second.manifest());
-    assert!(tables(&second, &there) > 0, "{there:?} of {:?}", second.manifest());
+    let existing = follower.inbox.existing_files(second.manifest());
+    assert!(
+        count_sst_files(&second, &existing) > 0,
+        "{existing:?} of {:?}",
+        second.manifest()
+    );
     let mut receiver = follower.inbox.begin(second.manifest().clone()).expect("a receiver");
-    for chunk in second.chunks(100, &there) {
+    for chunk in second.chunks(100, &existing) {
         let chunk = chunk.expect("a piece");
-        assert!(!there.contains(&chunk.file));
+        assert!(!existing.contains(&chunk.file));
         receiver.write(&chunk).expect("it follows");
     }
-    let whole = receiver.finish().expect("it is whole");
-    install(&mut follower, &second.manifest().meta, whole).await;
+    let received = receiver.finish().expect("it is whole");
+    install(&mut follower, &second.manifest().meta, received).await;
     assert_eq!(dump(&follower), dump(&leader));
-    assert_eq!(entries_of(&follower_folder.path().join("snapshots")), ["51-3-1"]);
+    assert_eq!(list_names(&follower_dir.path().join("snapshots")), ["51-3-1"]);
     // And so on: while one is sent, the log behind it may be purged again.
     fill(&mut leader, 52, 3).await;
     let third = build(&mut leader).await;
-    assert!(tables(&third, &follower.inbox.there(third.manifest())) > 0);
+    assert!(count_sst_files(&third, &follower.inbox.existing_files(third.manifest())) > 0);
 }
 
 #[tokio::test]
-async fn next_snapshot_knows_the_checksums_of_what_has_not_changed() {
-    let place = folder();
-    let mut store = open(place.path());
+async fn reused_checksums_match_unchanged_files() {
+    let dir = temp_dir();
+    let mut store = open(dir.path());
     fill(&mut store, 9, 100).await;
     let first = build(&mut store).await;
     fill(&mut store, 10, 3).await;
@@ -286,9 +290,9 @@ async fn next_snapshot_knows_the_checksums_of_what_has_not_changed() {
 }
 
 #[test]
-fn manifest_cannot_name_files_elsewhere() {
-    let place = folder();
-    let store = open(place.path());
+fn manifest_with_foreign_file_name_is_rejected() {
+    let dir = temp_dir();
+    let store = open(dir.path());
     let file = |name: &str| SnapshotFile {
         name: name.to_owned(),
         length: 0,
@@ -308,26 +312,26 @@ fn manifest_cannot_name_files_elsewhere() {
             meta: SnapshotMeta::default(),
             files: vec![file("CURRENT"), file(name)],
         };
-        let refused = store.inbox.begin(manifest);
-        assert!(matches!(refused, Err(SnapshotError::Refused { .. })), "{name}");
+        let result = store.inbox.begin(manifest);
+        assert!(matches!(result, Err(SnapshotError::Refused { .. })), "{name}");
     }
 }
 
 #[tokio::test]
-async fn snapshot_of_another_state_than_announced_is_refused() {
-    let (leader_folder, follower_folder) = (folder(), folder());
-    let (mut leader, mut follower) = (open(leader_folder.path()), open(follower_folder.path()));
+async fn snapshot_with_mismatched_metadata_is_rejected() {
+    let (leader_dir, follower_dir) = (temp_dir(), temp_dir());
+    let (mut leader, mut follower) = (open(leader_dir.path()), open(follower_dir.path()));
     fill(&mut leader, 50, 1).await;
     fill(&mut follower, 7, 1).await;
     let built = build(&mut leader).await;
     let mut meta = built.manifest().meta.clone();
     meta.last_log_id = Some(log_id(51));
-    let refused = follower.state_machine.install_snapshot(&meta, built).await;
-    assert!(refused.is_err());
+    let result = follower.state_machine.install_snapshot(&meta, built).await;
+    assert!(result.is_err());
     assert!(follower.fault.current().is_some(), "the node must stop");
     drop(follower);
     assert_eq!(
-        open(follower_folder.path())
+        open(follower_dir.path())
             .reader
             .applied()
             .map(|position| position.index),
@@ -336,13 +340,13 @@ async fn snapshot_of_another_state_than_announced_is_refused() {
 }
 
 /// Where a crash leaves the state: as it was, or with what was being done.
-const BUILD_STEPS: [&str; 4] = [
+const BUILD_CRASH_POINTS: [&str; 4] = [
     "build-after-checkpoint",
     "snapshot-before-manifest",
     "build-before-rename",
     "snapshot-after-rename",
 ];
-const INSTALL_STEPS: [(&str, bool); 5] = [
+const INSTALL_CRASH_POINTS: [(&str, bool); 5] = [
     ("snapshot-before-manifest", false),
     ("snapshot-after-rename", true),
     ("install-before-open", true),
@@ -360,25 +364,25 @@ async fn recover(store: &mut Store) {
 
 #[tokio::test]
 async fn child_builds() {
-    let Some(place) = child_folder() else { return };
-    build(&mut open(&place)).await;
+    let Some(dir) = child_dir() else { return };
+    build(&mut open(&dir)).await;
 }
 
 #[tokio::test]
-async fn crash_while_building_leaves_the_state_and_a_whole_snapshot_or_none() {
-    for step in BUILD_STEPS {
-        let place = folder();
-        let mut store = open(place.path());
+async fn crash_during_build_leaves_no_partial_snapshot() {
+    for step in BUILD_CRASH_POINTS {
+        let dir = temp_dir();
+        let mut store = open(dir.path());
         fill(&mut store, 9, 20).await;
         let before = dump(&store);
         drop(store);
-        let status = crash_in("snapshot::tests::child_builds", step, place.path());
+        let status = run_crashing_child("snapshot::tests::child_builds", step, dir.path());
         assert!(!status.success(), "{step} was not reached");
-        let mut store = open(place.path());
+        let mut store = open(dir.path());
         assert_eq!(dump(&store), before, "{step}");
         let renamed = step == "snapshot-after-rename";
         let kept: &[&str] = if renamed { &["9-3-1"] } else { &[] };
-        assert_eq!(entries_of(&place.path().join("snapshots")), kept, "{step}");
+        assert_eq!(list_names(&dir.path().join("snapshots")), kept, "{step}");
         recover(&mut store).await;
         assert_eq!(
             build(&mut store).await.manifest().meta.last_log_id,
@@ -390,36 +394,36 @@ async fn crash_while_building_leaves_the_state_and_a_whole_snapshot_or_none() {
 
 #[tokio::test]
 async fn child_installs() {
-    let Some(place) = child_folder() else { return };
-    let mut leader = open(&place.join("leader"));
-    let mut follower = open(&place.join("follower"));
+    let Some(dir) = child_dir() else { return };
+    let mut leader = open(&dir.join("leader"));
+    let mut follower = open(&dir.join("follower"));
     let snapshot = leader.state_machine.get_current_snapshot().await.expect("a read");
     let snapshot = snapshot.expect("the leader has a snapshot");
     install(&mut follower, &snapshot.meta, snapshot.snapshot).await;
 }
 
 #[tokio::test]
-async fn crash_while_installing_leaves_the_old_state_or_the_new_one() {
-    for (step, is_new) in INSTALL_STEPS {
-        let place = folder();
-        let (leader_folder, follower_folder) = (place.path().join("leader"), place.path().join("follower"));
-        let mut leader = open(&leader_folder);
+async fn crash_during_install_leaves_old_or_new_state() {
+    for (step, is_new) in INSTALL_CRASH_POINTS {
+        let dir = temp_dir();
+        let (leader_dir, follower_dir) = (dir.path().join("leader"), dir.path().join("follower"));
+        let mut leader = open(&leader_dir);
         fill(&mut leader, 50, 20).await;
         build(&mut leader).await;
         let new = dump(&leader);
         drop(leader);
-        let mut follower = open(&follower_folder);
+        let mut follower = open(&follower_dir);
         fill(&mut follower, 7, 2).await;
         let old = dump(&follower);
         drop(follower);
-        let status = crash_in("snapshot::tests::child_installs", step, place.path());
+        let status = run_crashing_child("snapshot::tests::child_installs", step, dir.path());
         assert!(!status.success(), "{step} was not reached");
-        let mut follower = open(&follower_folder);
+        let mut follower = open(&follower_dir);
         let expected = if is_new { new } else { old };
         assert_eq!(dump(&follower), expected, "{step}");
         recover(&mut follower).await;
         assert_eq!(dump(&follower), expected, "{step}, after openraft's own recovery");
-        let generations = entries_of(&follower_folder.join("state")).len() - 1;
+        let generations = list_names(&follower_dir.join("state")).len() - 1;
         assert_eq!(generations, 1, "{step}");
     }
 }

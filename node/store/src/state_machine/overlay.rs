@@ -14,17 +14,17 @@ use confman_core::state::{Change, StateView as _};
 
 use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InlineLiveRow, LiveRow, NonceUse, Record, Revision};
 use crate::crash_point;
-use crate::generation::{Changed, LARGE_VALUE_BYTES, ReadError, decode_row};
+use crate::generation::{LARGE_VALUE_BYTES, ReadError, RowChanges, decode_row};
 use crate::keys::{self, Family};
 use crate::replica_hash::RowHash;
-use crate::state::Published;
-use crate::view::rows::{Rows, View, below};
+use crate::state::VisibleState;
+use crate::view::rows::{Rows, View, descendants};
 
 /// The state as published, with the changes of this chunk on top.
 pub(crate) struct Overlay {
-    base: Arc<Published>,
+    base: Arc<VisibleState>,
     /// Rows as they are after the last change. In order, as the database takes them in fastest.
-    rows: Changed,
+    rows: RowChanges,
     /// Bytes of all that was written to them.
     bytes: usize,
     /// Namespaces that changed; none is a deleted one.
@@ -34,14 +34,14 @@ pub(crate) struct Overlay {
     /// Where the audit chain ends, once an event was added. Its row is written with the others at the end.
     audit_head: Option<AuditHead>,
     /// Of what the present entry has written.
-    written: RowHash,
+    row_hash: RowHash,
 }
 
 impl Rows for Overlay {
     fn record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         match self.rows.get(key) {
             Some(row) => row.as_deref().map(|bytes| decode_row(key, bytes)).transpose(),
-            None => self.base.generation.recent_record(family, key),
+            None => self.base.generation.cached_record(family, key),
         }
     }
 
@@ -53,7 +53,7 @@ impl Rows for Overlay {
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        let mut found: BTreeMap<_, _> = below(&self.base.namespaces, path)
+        let mut found: BTreeMap<_, _> = descendants(&self.base.namespaces, path)
             .map(|(path, namespace)| (path.clone(), Arc::clone(namespace)))
             .collect();
         for (changed, namespace) in self.namespaces.iter().filter(|(changed, _)| changed.is_below(path)) {
@@ -85,7 +85,7 @@ impl Rows for Overlay {
         let base = self
             .base
             .generation
-            .recent_keys(family, prefix, limit.saturating_add(deleted))?;
+            .keys_for_apply(family, prefix, limit.saturating_add(deleted))?;
         let mut found: BTreeSet<Vec<u8>> = base.into_iter().collect();
         for (key, row) in changed() {
             match row {
@@ -98,16 +98,16 @@ impl Rows for Overlay {
 }
 
 impl View<Overlay> {
-    pub(crate) fn over(base: Arc<Published>) -> Self {
+    pub(crate) fn with_overlay(base: Arc<VisibleState>) -> Self {
         Self(Overlay {
             cluster: base.cluster.clone(),
             base,
-            rows: Changed::new(),
+            rows: RowChanges::new(),
             bytes: 0,
             namespaces: BTreeMap::new(),
             changes_api_keys: false,
             audit_head: None,
-            written: RowHash::default(),
+            row_hash: RowHash::default(),
         })
     }
 
@@ -117,14 +117,14 @@ impl View<Overlay> {
     }
 
     /// Takes up the changes of one entry; a hash of what they wrote.
-    pub(crate) fn write(&mut self, mut changes: Vec<Change>) -> Result<RowHash, ReadError> {
+    pub(crate) fn stage(&mut self, mut changes: Vec<Change>) -> Result<RowHash, ReadError> {
         // The row of a live value is made of its version.
         changes.sort_by_key(|change| !matches!(change, Change::PutVersion(_)));
-        changes.into_iter().try_for_each(|change| self.write_one(change))?;
-        Ok(std::mem::take(&mut self.0.written))
+        changes.into_iter().try_for_each(|change| self.stage_change(change))?;
+        Ok(std::mem::take(&mut self.0.row_hash))
     }
 
-    fn write_one(&mut self, change: Change) -> Result<(), ReadError> {
+    fn stage_change(&mut self, change: Change) -> Result<(), ReadError> {
         match change {
             Change::PutCluster(cluster) => {
                 self.put(keys::CLUSTER.to_vec(), &cluster);
@@ -169,7 +169,7 @@ impl View<Overlay> {
             Change::PutRequest(request) => return self.put_request(&request),
             Change::AppendAudit(event) => return self.append_audit(&event),
             Change::ListInheritedEvent { namespace, index, seq } => {
-                self.put_marker(keys::audit_in_subtree(&namespace, index, seq));
+                self.put_index_row(keys::audit_in_subtree(&namespace, index, seq));
             }
             Change::DeleteVersion { namespace, key, number } => {
                 self.delete(keys::version(&namespace, &key, number));
@@ -186,7 +186,7 @@ impl View<Overlay> {
             }
             Change::PutApiKey(key) => {
                 self.0.changes_api_keys = true;
-                self.put_marker(keys::api_key_by_hash(key.hash, &key.name));
+                self.put_index_row(keys::api_key_by_hash(key.hash, &key.name));
                 self.put(keys::api_key(&key.name), &*key);
             }
             Change::PutDelivery(delivery) => self.put(keys::delivery(&delivery.id), &*delivery),
@@ -196,7 +196,7 @@ impl View<Overlay> {
                 self.put(key, &*health);
             }
             Change::PutIdempotency(record) => {
-                self.put_marker(keys::idempotency_by_end(record.ends_at, record.key));
+                self.put_index_row(keys::idempotency_by_end(record.ends_at, record.key));
                 self.put(keys::idempotency(record.key), &*record);
             }
             Change::DeleteIdempotency { ends_at, key } => {
@@ -228,7 +228,7 @@ impl View<Overlay> {
             .and_then(Option::as_deref)
             .filter(|bytes| bytes.len() < LARGE_VALUE_BYTES)
         {
-            let row = InlineLiveRow::of(bytes);
+            let row = InlineLiveRow::from_encoded_version(bytes);
             self.put(live_key, &row);
         } else if let Some(version) = self.version(namespace, key, *number)? {
             self.put(live_key, &live_row(version));
@@ -243,20 +243,20 @@ impl View<Overlay> {
         if let Some(state) = moved_from.filter(|state| *state != request.state) {
             self.delete(keys::request_by_state(state, &request.id));
         }
-        self.put_marker(keys::request_by_state(request.state, &request.id));
-        self.list_request_in_subtrees(moved_from, request);
+        self.put_index_row(keys::request_by_state(request.state, &request.id));
+        self.index_request_in_subtrees(moved_from, request);
         let open = keys::open_request(&request.namespace, &request.id);
         if request.state.is_final() {
             self.delete(open);
         } else {
-            self.put_marker(open);
+            self.put_index_row(open);
         }
         self.put(keys::request(&request.id), request);
         Ok(())
     }
 
     /// Lists the request under its namespace and every one above it, and among the open ones for as long as it is open.
-    fn list_request_in_subtrees(&mut self, before: Option<RequestState>, request: &PublishRequest) {
+    fn index_request_in_subtrees(&mut self, before: Option<RequestState>, request: &PublishRequest) {
         let (was_open, is_open) = (before.is_some_and(|state| !state.is_final()), !request.state.is_final());
         if before.is_some() && was_open == is_open {
             return;
@@ -268,11 +268,11 @@ impl View<Overlay> {
         for path in subtrees {
             if before.is_none() {
                 let listed = keys::request_of_subtree(&path, false, (submitted, &request.id));
-                self.put_marker(listed);
+                self.put_index_row(listed);
             }
             let open = keys::request_of_subtree(&path, true, (submitted, &request.id));
             if is_open {
-                self.put_marker(open);
+                self.put_index_row(open);
             } else if was_open {
                 self.delete(open);
             }
@@ -286,7 +286,7 @@ impl View<Overlay> {
         let namespace = &event.resource.namespace;
         let subtrees = namespace.self_and_ancestors();
         for path in subtrees.filter(|path| !path.is_root()) {
-            self.put_marker(keys::audit_in_subtree(&path, index, seq));
+            self.put_index_row(keys::audit_in_subtree(&path, index, seq));
         }
         self.0.audit_head = Some(AuditHead {
             count: head.count + 1,
@@ -301,7 +301,7 @@ impl View<Overlay> {
     }
 
     /// Writes a row without content.
-    fn put_marker(&mut self, key: Vec<u8>) {
+    fn put_index_row(&mut self, key: Vec<u8>) {
         self.set(key, Some(Vec::new()));
     }
 
@@ -310,13 +310,13 @@ impl View<Overlay> {
     }
 
     fn set(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
-        self.0.written.add(&key, row.as_deref());
+        self.0.row_hash.add(&key, row.as_deref());
         self.0.bytes += key.len() + row.as_ref().map_or(0, Vec::len);
         self.0.rows.insert(key, row);
     }
 
     /// Writes everything in one batch together with how far the state then is; the state to publish.
-    pub(crate) fn commit(mut self, applied: AppliedRow) -> Result<Published, rocksdb::Error> {
+    pub(crate) fn commit(mut self, applied: AppliedRow) -> Result<VisibleState, rocksdb::Error> {
         if let Some(head) = self.0.audit_head.take() {
             self.put(keys::AUDIT_HEAD.to_vec(), &head);
         }
@@ -344,7 +344,7 @@ impl View<Overlay> {
             }
             Arc::new(all)
         };
-        Ok(Published {
+        Ok(VisibleState {
             generation: Arc::clone(&base.generation),
             namespaces,
             cluster,

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use confman_core::causes::with_causes;
 
-use super::{ApplyError, Chunk};
+use super::{ApplyBatch, ApplyError};
 use crate::model::{Entry, LogId, StoredMembership, Verdict};
-use crate::state::StateShared;
+use crate::state::SharedState;
 
 /// Why an entry cannot be applied.
 #[derive(Debug, thiserror::Error)]
@@ -31,23 +31,23 @@ pub enum ReplayError {
 
 /// Applies one entry after the other.
 pub(crate) struct Replay<'s> {
-    shared: &'s Arc<StateShared>,
-    chunk: Chunk,
+    shared: &'s Arc<SharedState>,
+    batch: ApplyBatch,
 }
 
 impl<'s> Replay<'s> {
     /// On the state as it is.
-    pub(crate) fn over(shared: &'s Arc<StateShared>) -> Self {
+    pub(crate) fn new(shared: &'s Arc<SharedState>) -> Self {
         Self {
             shared,
-            chunk: Chunk::alone(shared.published()),
+            batch: ApplyBatch::for_recovery(shared.visible()),
         }
     }
 
     /// Applies `entry`, which must follow.
-    pub(crate) fn add(&mut self, entry: Entry) -> Result<(), ReplayError> {
+    pub(crate) fn apply(&mut self, entry: Entry) -> Result<(), ReplayError> {
         let found = entry.log_id.index;
-        if let Some(before) = self.chunk.applied.last_applied
+        if let Some(before) = self.batch.applied.last_applied
             && before.index + 1 != found
         {
             return Err(ReplayError::Gap {
@@ -55,50 +55,52 @@ impl<'s> Replay<'s> {
                 found,
             });
         }
-        let added = self.chunk.add(entry, None, &self.shared.observed);
-        added.map_err(|error| failed(found, &error))?;
-        if self.chunk.is_full() {
-            let full = std::mem::replace(&mut self.chunk, Chunk::alone(self.shared.published()));
-            full.commit(self.shared).map_err(|error| failed(found, &error))?;
-            self.chunk = Chunk::alone(self.shared.published());
+        let added = self.batch.add(entry, None, &self.shared.observer);
+        added.map_err(|error| replay_error(found, &error))?;
+        if self.batch.is_full() {
+            let full = std::mem::replace(&mut self.batch, ApplyBatch::for_recovery(self.shared.visible()));
+            full.commit(self.shared).map_err(|error| replay_error(found, &error))?;
+            self.batch = ApplyBatch::for_recovery(self.shared.visible());
         }
         Ok(())
     }
 
     /// Writes what is left; the last applied entry.
     pub(crate) fn finish(self) -> Result<Option<LogId>, ReplayError> {
-        let last = self.chunk.applied.last_applied;
-        if !self.chunk.answers.is_empty() {
+        let last = self.batch.applied.last_applied;
+        if !self.batch.results.is_empty() {
             let index = last.map_or(0, |last| last.index);
-            self.chunk.commit(self.shared).map_err(|error| failed(index, &error))?;
+            self.batch
+                .commit(self.shared)
+                .map_err(|error| replay_error(index, &error))?;
         }
         Ok(last)
     }
 
     /// Applies one entry that may leave indexes out, and makes `membership` that of the state.
-    pub(crate) fn only(
-        shared: &'s Arc<StateShared>,
+    pub(crate) fn apply_with_membership(
+        shared: &'s Arc<SharedState>,
         entry: Entry,
         membership: StoredMembership,
     ) -> Result<Verdict, ReplayError> {
         let index = entry.log_id.index;
-        let mut chunk = Chunk::alone(shared.published());
-        let added = chunk.add(entry, None, &shared.observed);
-        added.map_err(|error| failed(index, &error))?;
-        chunk.applied.membership = membership;
-        let verdict = chunk.answers.last().and_then(|(_, answer)| answer.verdict.clone());
+        let mut batch = ApplyBatch::for_recovery(shared.visible());
+        let added = batch.add(entry, None, &shared.observer);
+        added.map_err(|error| replay_error(index, &error))?;
+        batch.applied.membership = membership;
+        let verdict = batch.results.last().and_then(|(_, result)| result.verdict.clone());
         let verdict = verdict.ok_or_else(|| ReplayError::Apply {
             index,
             detail: "it holds no proposal".to_owned(),
         })?;
         if verdict.is_ok() {
-            chunk.commit(shared).map_err(|error| failed(index, &error))?;
+            batch.commit(shared).map_err(|error| replay_error(index, &error))?;
         }
         Ok(verdict)
     }
 }
 
-fn failed(index: u64, error: &ApplyError) -> ReplayError {
+fn replay_error(index: u64, error: &ApplyError) -> ReplayError {
     ReplayError::Apply {
         index,
         detail: with_causes(&error),

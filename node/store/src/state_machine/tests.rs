@@ -7,7 +7,7 @@ use rocksdb::FlushOptions;
 
 use crate::Store;
 use crate::keys::Family;
-use crate::test_store::{child_folder, crash_in, dump, open, write};
+use crate::test_store::{child_dir, dump, open, run_crashing_child, write};
 
 /// Entries that are applied before the process would end by itself.
 const ENTRIES: u64 = 3;
@@ -21,7 +21,7 @@ fn apply(store: &Store, index: u64) {
         index,
         vec![Change::PutEntry(entry), Change::PutVersion(Box::new(published))],
     );
-    let state = store.stats.state.published();
+    let state = store.stats.state.visible();
     let families = Family::ALL.map(|family| state.generation.family(family));
     let flushed = state
         .generation
@@ -33,8 +33,8 @@ fn apply(store: &Store, index: u64) {
 /// Not a test of its own: what [`crash_while_applying_leaves_whole_entries`] starts.
 #[test]
 fn child_applies() {
-    if let Some(folder) = child_folder() {
-        let store = open(&folder);
+    if let Some(dir) = child_dir() {
+        let store = open(&dir);
         (1..=ENTRIES).for_each(|index| apply(&store, index));
     }
 }
@@ -42,24 +42,24 @@ fn child_applies() {
 #[test]
 fn crash_while_applying_leaves_whole_entries() {
     let expected = |applied| {
-        let folder = tempfile::tempdir().expect("a folder");
-        let store = open(folder.path());
+        let dir = tempfile::tempdir().expect("a folder");
+        let store = open(dir.path());
         (1..=applied).for_each(|index| apply(&store, index));
         dump(&store)
     };
     for step in ["apply-before-write", "apply-after-write"] {
-        for time in 1..=ENTRIES {
-            let folder = tempfile::tempdir().expect("a folder");
-            let status = crash_in(
+        for hit in 1..=ENTRIES {
+            let dir = tempfile::tempdir().expect("a folder");
+            let status = run_crashing_child(
                 "state_machine::tests::child_applies",
-                &format!("{step}:{time}"),
-                folder.path(),
+                &format!("{step}:{hit}"),
+                dir.path(),
             );
-            assert!(!status.success(), "{step} is reached {time} times");
-            let store = open(folder.path());
+            assert!(!status.success(), "{step} is reached {hit} times");
+            let store = open(dir.path());
             let applied = store.reader.applied().map_or(0, |position| position.index);
-            assert!(applied == time - 1 || applied == time, "{step}:{time}: {applied}");
-            assert_eq!(dump(&store), expected(applied), "{step}:{time}");
+            assert!(applied == hit - 1 || applied == hit, "{step}:{hit}: {applied}");
+            assert_eq!(dump(&store), expected(applied), "{step}:{hit}");
         }
     }
 }

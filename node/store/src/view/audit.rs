@@ -6,13 +6,13 @@ use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
 
 use super::SnapshotView;
-use super::listing::{Order, PAGE_IS_FULL, Page, Room, Scan};
+use super::listing::{Order, PAGE_IS_FULL, Page, PageBudget, Scan};
 use super::rows::Rows as _;
 use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
 
 /// About how many bytes an event has that is found through the index.
-const LISTED_BYTES: usize = 512;
+const INDEXED_EVENT_BYTES: usize = 512;
 
 /// Place of an audit event in the whole audit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,7 +40,7 @@ pub struct AuditRange {
 
 /// What becomes of an event on its way to a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Take {
+pub enum FilterAction {
     /// It is put on the page.
     Keep,
     /// It is left out.
@@ -56,13 +56,13 @@ impl SnapshotView<'_> {
         &self,
         path: &NamespacePath,
         range: AuditRange,
-        mut take: impl FnMut(&AuditEvent) -> Take,
+        mut filter: impl FnMut(&AuditEvent) -> FilterAction,
     ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
         self.audit_with_inherited(path, range, |event| {
             if path.is_below(&event.resource.namespace) {
-                Take::PassOver
+                FilterAction::PassOver
             } else {
-                take(event)
+                filter(event)
             }
         })
     }
@@ -72,16 +72,16 @@ impl SnapshotView<'_> {
         &self,
         path: &NamespacePath,
         range: AuditRange,
-        mut take: impl FnMut(&AuditEvent) -> Take,
+        mut filter: impl FnMut(&AuditEvent) -> FilterAction,
     ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
-        let of_all = path.is_root();
-        let prefix = if of_all {
+        let is_root = path.is_root();
+        let prefix = if is_root {
             vec![keys::AUDIT_EVENTS]
         } else {
             keys::audit_of_subtree(path)
         };
         let key = |at: AuditPosition| {
-            if of_all {
+            if is_root {
                 keys::audit_event(at.index, at.seq)
             } else {
                 keys::audit_in_subtree(path, at.index, at.seq)
@@ -100,24 +100,24 @@ impl SnapshotView<'_> {
             Bound::Unbounded => {}
         }
         let (mut items, mut last) = (Vec::new(), None);
-        let mut room = Room {
+        let mut budget = PageBudget {
             items: range.walk,
-            bytes: Room::BYTES,
+            bytes: PageBudget::BYTES,
         };
-        let more = self.scan(scan, &mut room, |row_key, bytes| {
-            let (event, length): (AuditEvent, usize) = if of_all {
+        let more = self.scan(scan, &mut budget, |row_key, bytes| {
+            let (event, length): (AuditEvent, usize) = if is_root {
                 (decode_row(row_key, bytes)?, bytes.len())
             } else {
-                (self.listed_event(row_key)?, LISTED_BYTES)
+                (self.indexed_event(row_key)?, INDEXED_EVENT_BYTES)
             };
             last = Some(AuditPosition {
                 index: event.position.index,
                 seq: event.seq,
             });
-            match take(&event) {
-                Take::Keep => items.push(event),
-                Take::PassOver => return Ok(0),
-                Take::End => {
+            match filter(&event) {
+                FilterAction::Keep => items.push(event),
+                FilterAction::PassOver => return Ok(0),
+                FilterAction::End => {
                     last = None;
                     return Ok(PAGE_IS_FULL);
                 }
@@ -132,7 +132,7 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    fn listed_event(&self, row_key: &[u8]) -> Result<AuditEvent, ReadError> {
+    fn indexed_event(&self, row_key: &[u8]) -> Result<AuditEvent, ReadError> {
         let missing = || ReadError::Missing {
             prefix: keys::AUDIT_EVENTS,
         };

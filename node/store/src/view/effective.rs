@@ -6,11 +6,11 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use rocksdb::{DB, DBRawIteratorWithThreadMode};
 
-use super::listing::Room;
+use super::listing::PageBudget;
 use super::{SnapshotRows, SnapshotView};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
-use crate::view::rows::{View, key_of};
+use crate::view::rows::{View, config_key_from_row};
 
 /// The live keys of one namespace, in order.
 struct OwnKeys<'v, 'r> {
@@ -26,7 +26,7 @@ impl Iterator for OwnKeys<'_, '_> {
         let Some(row_key) = self.rows.key() else {
             return self.rows.status().err().map(|error| Err(error.into()));
         };
-        let own = key_of(self.namespace, row_key).and_then(|key| self.view.own_key(self.namespace, key));
+        let own = config_key_from_row(self.namespace, row_key).and_then(|key| self.view.own_key(self.namespace, key));
         self.rows.next();
         // What has a live row is live.
         let missing = ReadError::Missing { prefix: keys::ENTRIES };
@@ -42,19 +42,19 @@ impl<'r> View<SnapshotRows<'r>> {
         &self,
         layers: &[NamespacePath],
         after: Option<&ConfigKey>,
-        room: &mut Room,
-        mut take: impl FnMut(Version),
+        budget: &mut PageBudget,
+        mut visit: impl FnMut(Version),
     ) -> Result<Option<ConfigKey>, ReadError> {
         let mut keys = EffectiveKeys::over(layers.iter().map(|layer| self.own_keys(layer, after)));
         let mut last = None;
-        while !room.is_used_up() {
+        while !budget.is_used_up() {
             let Some(found) = keys.next().transpose()? else {
                 return Ok(None);
             };
-            let version = self.effective(layers, &found)?;
+            let version = self.load_version(layers, &found)?;
             last = Some(version.key.clone());
-            room.take(version.value.as_ref().map_or(0, |value| value.canonical_bytes().len()) + 256);
-            take(version);
+            budget.consume(version.value.as_ref().map_or(0, |value| value.canonical_bytes().len()) + 256);
+            visit(version);
         }
         let more = keys.next().transpose()?.is_some();
         Ok(last.or_else(|| after.cloned()).filter(|_| more))
@@ -68,11 +68,11 @@ impl<'r> View<SnapshotRows<'r>> {
             found.extend(own.map(|own| EffectiveKey { layer, own }));
         }
         resolve_key(found)
-            .map(|found| self.effective(layers, &found))
+            .map(|found| self.load_version(layers, &found))
             .transpose()
     }
 
-    fn effective(&self, layers: &[NamespacePath], found: &EffectiveKey) -> Result<Version, ReadError> {
+    fn load_version(&self, layers: &[NamespacePath], found: &EffectiveKey) -> Result<Version, ReadError> {
         let version = match layers.get(found.layer) {
             Some(namespace) => self.live(namespace, &found.own.key)?,
             None => None,
@@ -141,9 +141,9 @@ mod tests {
     }
 
     #[test]
-    fn view_is_merged_page_by_page_and_shows_where_each_value_is_from() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let store = open(folder.path());
+    fn effective_view_is_paged_with_value_origins() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let store = open(dir.path());
         let large = "x".repeat(LARGE_VALUE_BYTES);
         let mut changes = Vec::new();
         changes.extend(publish("/", "FIXED", "root", true));
@@ -159,14 +159,14 @@ mod tests {
         write(&store, 1, changes);
         let layers = ["/a/b", "/a", "/"].map(path);
         let page = |after: Option<&ConfigKey>, items| {
-            let (mut seen, mut room) = (Vec::new(), Room::for_items(items));
+            let (mut rows, mut budget) = (Vec::new(), PageBudget::for_items(items));
             let next = store.reader.read(|view| {
-                view.effective_versions(&layers, after, &mut room, |version| {
+                view.effective_versions(&layers, after, &mut budget, |version| {
                     let size = version.value.map_or(0, |value| value.canonical_bytes().len());
-                    seen.push((version.key.to_string(), version.namespace.to_string(), size > 100));
+                    rows.push((version.key.to_string(), version.namespace.to_string(), size > 100));
                 })
             });
-            (seen, next.expect("a page"))
+            (rows, next.expect("a page"))
         };
         let row = |name: &str, at: &str, is_large| (name.to_owned(), at.to_owned(), is_large);
         let (first, next) = page(None, 2);
@@ -177,9 +177,9 @@ mod tests {
     }
 
     #[test]
-    fn one_key_is_looked_up_as_the_view_shows_it() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let store = open(folder.path());
+    fn single_key_lookup_respects_inheritance_and_final() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let store = open(dir.path());
         let mut changes = publish("/", "FIXED", "root", true).to_vec();
         changes.extend(publish("/a", "FIXED", "a", false));
         changes.extend(publish("/a", "NEAR", "a", false));

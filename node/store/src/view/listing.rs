@@ -7,7 +7,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::webhook::Delivery;
 
 use super::SnapshotView;
-use super::rows::{Rows as _, View, key_of};
+use super::rows::{Rows as _, View, config_key_from_row};
 use crate::codec::LiveRow;
 use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
@@ -17,14 +17,14 @@ pub(super) const PAGE_IS_FULL: usize = usize::MAX;
 
 /// Room on a page, or what of it is left: a page of several scans has one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Room {
+pub struct PageBudget {
     /// Most items.
     pub items: usize,
     /// Bytes of rows after which a page ends even with fewer items; the last row may be larger.
     pub bytes: usize,
 }
 
-impl Room {
+impl PageBudget {
     /// Most bytes of rows that a page holds in memory.
     pub const BYTES: usize = 4 << 20;
 
@@ -41,7 +41,7 @@ impl Room {
         self.items == 0 || self.bytes == 0
     }
 
-    pub(super) const fn take(&mut self, bytes: usize) {
+    pub(super) const fn consume(&mut self, bytes: usize) {
         self.items = self.items.saturating_sub(1);
         self.bytes = self.bytes.saturating_sub(bytes);
     }
@@ -121,17 +121,17 @@ impl View<super::SnapshotRows<'_>> {
     pub(super) fn scan(
         &self,
         scan: Scan,
-        room: &mut Room,
-        take: impl FnMut(&[u8], &[u8]) -> Result<usize, ReadError>,
+        budget: &mut PageBudget,
+        visit: impl FnMut(&[u8], &[u8]) -> Result<usize, ReadError>,
     ) -> Result<bool, ReadError> {
-        self.0.shared.sound(self.scan_rows(scan, room, take))
+        self.0.shared.fault_on_corruption(self.scan_rows(scan, budget, visit))
     }
 
     fn scan_rows(
         &self,
         scan: Scan,
-        room: &mut Room,
-        mut take: impl FnMut(&[u8], &[u8]) -> Result<usize, ReadError>,
+        budget: &mut PageBudget,
+        mut visit: impl FnMut(&[u8], &[u8]) -> Result<usize, ReadError>,
     ) -> Result<bool, ReadError> {
         let generation = self.0.generation();
         let mut options = self.0.options();
@@ -147,10 +147,10 @@ impl View<super::SnapshotRows<'_>> {
             Order::NewestFirst => rows.seek_to_last(),
         }
         while let Some((key, value)) = rows.item() {
-            if room.is_used_up() {
+            if budget.is_used_up() {
                 return Ok(true);
             }
-            room.take(take(key, value)?);
+            budget.consume(visit(key, value)?);
             match scan.order {
                 Order::OldestFirst => rows.next(),
                 Order::NewestFirst => rows.prev(),
@@ -170,27 +170,27 @@ impl SnapshotView<'_> {
 
     /// The keys of `namespace` that are deleted, among the first `limit` that are deleted or described.
     pub fn deleted_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, ReadError> {
-        self.described_keys(namespace, limit, |entry| entry.live.is_none())
+        self.filter_entry_keys(namespace, limit, |entry| entry.live.is_none())
     }
 
     /// The keys of `namespace` that are live and final.
     pub fn final_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
-        self.described_keys(namespace, usize::MAX, |entry| {
+        self.filter_entry_keys(namespace, usize::MAX, |entry| {
             entry.live.is_some() && entry.meta.is_final
         })
     }
 
-    fn described_keys(
+    fn filter_entry_keys(
         &self,
         namespace: &NamespacePath,
         limit: usize,
-        is_wanted: impl Fn(&ConfigEntry) -> bool,
+        predicate: impl Fn(&ConfigEntry) -> bool,
     ) -> Result<Vec<ConfigKey>, ReadError> {
         let mut found = Vec::new();
         let scan = Scan::prefix(Family::State, keys::entries(namespace));
-        self.scan(scan, &mut Room::for_items(limit), |row_key, bytes| {
+        self.scan(scan, &mut PageBudget::for_items(limit), |row_key, bytes| {
             let entry: ConfigEntry = decode_row(row_key, bytes)?;
-            found.extend(is_wanted(&entry).then_some(entry.key));
+            found.extend(predicate(&entry).then_some(entry.key));
             Ok(0)
         })?;
         Ok(found)
@@ -201,8 +201,8 @@ impl SnapshotView<'_> {
     pub fn live_versions(
         &self,
         range: LiveRange<'_>,
-        room: &mut Room,
-        mut take: impl FnMut(Version),
+        budget: &mut PageBudget,
+        mut visit: impl FnMut(Version),
     ) -> Result<Option<ConfigKey>, ReadError> {
         let LiveRange {
             namespace,
@@ -212,14 +212,16 @@ impl SnapshotView<'_> {
         let scan = Scan::prefix(Family::State, keys::live_prefix(namespace, prefix));
         let scan = scan.after(after.map(|key| keys::live(namespace, key)));
         let mut last = None;
-        let more = self.scan(scan, room, |row_key, bytes| {
+        let more = self.scan(scan, budget, |row_key, bytes| {
             let version = match decode_row(row_key, bytes)? {
                 LiveRow::Inline(version) => *version,
-                stored @ LiveRow::Stored(_) => self.version_of(namespace, &key_of(namespace, row_key)?, stored)?,
+                stored @ LiveRow::Stored(_) => {
+                    self.resolve_live_row(namespace, &config_key_from_row(namespace, row_key)?, stored)?
+                }
             };
             let value = version.value.as_ref().map_or(0, |value| value.canonical_bytes().len());
             last = Some(version.key.clone());
-            take(version);
+            visit(version);
             Ok(bytes.len() + value)
         })?;
         Ok(last.filter(|_| more))
@@ -236,7 +238,7 @@ impl SnapshotView<'_> {
         let scan = Scan::prefix(Family::History, keys::versions(namespace, key));
         let scan = scan.backwards_from(before.map(|number| keys::version(namespace, key, number)));
         let mut items: Vec<Version> = Vec::new();
-        let more = self.scan(scan, &mut Room::for_items(limit), |row_key, bytes| {
+        let more = self.scan(scan, &mut PageBudget::for_items(limit), |row_key, bytes| {
             items.push(decode_row(row_key, bytes)?);
             Ok(bytes.len())
         })?;
@@ -254,7 +256,7 @@ impl SnapshotView<'_> {
         let scan = Scan::prefix(Family::State, keys::drafts(namespace));
         let scan = scan.after(after.map(|key| keys::draft(namespace, key)));
         let mut items: Vec<Draft> = Vec::new();
-        let more = self.scan(scan, &mut Room::for_items(limit), |row_key, bytes| {
+        let more = self.scan(scan, &mut PageBudget::for_items(limit), |row_key, bytes| {
             items.push(decode_row(row_key, bytes)?);
             Ok(bytes.len())
         })?;
@@ -263,14 +265,14 @@ impl SnapshotView<'_> {
     }
 
     /// Hands every delivery that is not finished to `take`, by id. Takes time in proportion to their number.
-    pub fn deliveries(&self, mut take: impl FnMut(Delivery)) -> Result<(), ReadError> {
+    pub fn deliveries(&self, mut visit: impl FnMut(Delivery)) -> Result<(), ReadError> {
         let scan = Scan::prefix(Family::State, vec![keys::DELIVERIES]);
-        let mut room = Room {
+        let mut budget = PageBudget {
             items: usize::MAX,
             bytes: usize::MAX,
         };
-        self.scan(scan, &mut room, |row_key, bytes| {
-            take(decode_row(row_key, bytes)?);
+        self.scan(scan, &mut budget, |row_key, bytes| {
+            visit(decode_row(row_key, bytes)?);
             Ok(bytes.len())
         })?;
         Ok(())
@@ -281,13 +283,13 @@ impl SnapshotView<'_> {
         &self,
         after: Option<&str>,
         limit: usize,
-        wanted: impl Fn(&ApiKeyRecord) -> bool,
+        filter: impl Fn(&ApiKeyRecord) -> bool,
     ) -> Result<Page<ApiKeyRecord, String>, ReadError> {
         let scan = Scan::prefix(Family::State, vec![keys::API_KEYS]).after(after.map(keys::api_key));
         let mut items: Vec<ApiKeyRecord> = Vec::new();
-        let more = self.scan(scan, &mut Room::for_items(usize::MAX), |row_key, bytes| {
+        let more = self.scan(scan, &mut PageBudget::for_items(usize::MAX), |row_key, bytes| {
             let key = decode_row(row_key, bytes)?;
-            if !wanted(&key) {
+            if !filter(&key) {
                 return Ok(0);
             }
             items.push(key);
@@ -302,7 +304,7 @@ impl SnapshotView<'_> {
         let mut found = Vec::new();
         self.scan(
             Scan::prefix(Family::State, vec![keys::STAMP_KEYS]),
-            &mut Room::for_items(usize::MAX),
+            &mut PageBudget::for_items(usize::MAX),
             |key, bytes| {
                 found.push(decode_row(key, bytes)?);
                 Ok(0)

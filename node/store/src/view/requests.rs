@@ -5,7 +5,7 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::state::StateView as _;
 
 use super::SnapshotView;
-use super::listing::{Page, Room, Scan};
+use super::listing::{Page, PageBudget, Scan};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
 use crate::view::rows::Rows as _;
@@ -33,8 +33,8 @@ impl SnapshotView<'_> {
         let id_at = prefix.len();
         let scan = Scan::prefix(Family::State, prefix).after(after.map(|id| keys::request_by_state(state, id)));
         let mut items: Vec<PublishRequest> = Vec::new();
-        let more = self.scan(scan, &mut Room::for_items(limit), |row_key, _| {
-            let (request, bytes) = self.listed_request(&row_key[id_at..])?;
+        let more = self.scan(scan, &mut PageBudget::for_items(limit), |row_key, _| {
+            let (request, bytes) = self.indexed_request(&row_key[id_at..])?;
             items.push(request);
             Ok(bytes)
         })?;
@@ -46,14 +46,14 @@ impl SnapshotView<'_> {
     pub fn request_ids(&self, state: RequestState) -> Result<Vec<RequestId>, ReadError> {
         let prefix = keys::requests_by_state(state);
         let rows = self.0.keys(Family::State, &prefix, usize::MAX)?;
-        rows.iter().map(|row| listed_id(&row[prefix.len()..])).collect()
+        rows.iter().map(|row| parse_request_id(&row[prefix.len()..])).collect()
     }
 
     /// How many requests are in `state`; stops to count at `limit`.
     pub fn count_requests(&self, state: RequestState, limit: usize) -> Result<usize, ReadError> {
         let scan = Scan::prefix(Family::State, keys::requests_by_state(state));
         let mut found = 0;
-        self.scan(scan, &mut Room::for_items(limit), |_, _| {
+        self.scan(scan, &mut PageBudget::for_items(limit), |_, _| {
             found += 1;
             Ok(0)
         })?;
@@ -70,7 +70,7 @@ impl SnapshotView<'_> {
     pub fn open_requests(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<PublishRequest>, ReadError> {
         let prefix = keys::open_requests(namespace);
         let rows = self.0.keys(Family::State, &prefix, limit)?;
-        let requests = rows.iter().map(|row| self.listed_request(&row[prefix.len()..]));
+        let requests = rows.iter().map(|row| self.indexed_request(&row[prefix.len()..]));
         requests.map(|request| Ok(request?.0)).collect()
     }
 
@@ -80,7 +80,7 @@ impl SnapshotView<'_> {
         &self,
         range: RequestRange<'_>,
         limit: usize,
-        room: &mut Room,
+        budget: &mut PageBudget,
         mut keep: impl FnMut(PublishRequest) -> Option<T>,
     ) -> Result<Page<T, (u64, RequestId)>, ReadError> {
         let RequestRange {
@@ -93,8 +93,8 @@ impl SnapshotView<'_> {
         let end = before.map(|(submitted, id)| keys::request_of_subtree(below, only_open, (*submitted, id)));
         let scan = Scan::prefix(Family::State, prefix).backwards_from(end);
         let (mut items, mut last) = (Vec::new(), None);
-        let more = self.scan(scan, room, |row_key, _| {
-            let (request, bytes) = self.listed_request(&row_key[id_at..])?;
+        let more = self.scan(scan, budget, |row_key, _| {
+            let (request, bytes) = self.indexed_request(&row_key[id_at..])?;
             let submitted = request.steps.first().map_or(0, |step| step.position.index);
             last = Some((submitted, request.id.clone()));
             items.extend(keep(request));
@@ -108,8 +108,8 @@ impl SnapshotView<'_> {
     }
 
     /// The request that an index row names, and about how many bytes it has.
-    fn listed_request(&self, id: &[u8]) -> Result<(PublishRequest, usize), ReadError> {
-        let request = self.request(&listed_id(id)?)?.ok_or(MISSING)?;
+    fn indexed_request(&self, id: &[u8]) -> Result<(PublishRequest, usize), ReadError> {
+        let request = self.request(&parse_request_id(id)?)?.ok_or(MISSING_REQUEST)?;
         let sizes = request
             .changes()
             .map(|change| 64 + change.value.map_or(0, |value| value.canonical_bytes().len()));
@@ -118,11 +118,11 @@ impl SnapshotView<'_> {
     }
 }
 
-const MISSING: ReadError = ReadError::Missing { prefix: keys::REQUESTS };
+const MISSING_REQUEST: ReadError = ReadError::Missing { prefix: keys::REQUESTS };
 
-fn listed_id(bytes: &[u8]) -> Result<RequestId, ReadError> {
+fn parse_request_id(bytes: &[u8]) -> Result<RequestId, ReadError> {
     let id = std::str::from_utf8(bytes).ok().and_then(|id| RequestId::parse(id).ok());
-    id.ok_or(MISSING)
+    id.ok_or(MISSING_REQUEST)
 }
 
 #[cfg(test)]
@@ -144,9 +144,9 @@ mod tests {
     }
 
     fn store() -> (TempDir, Store) {
-        let folder = tempfile::tempdir().expect("a folder");
-        let store = open(folder.path());
-        (folder, store)
+        let dir = tempfile::tempdir().expect("a folder");
+        let store = open(dir.path());
+        (dir, store)
     }
 
     /// Ids of a page, and where the next one begins.
@@ -154,7 +154,7 @@ mod tests {
         store: &Store,
         (below, only_open): (&str, bool),
         before: Option<&(u64, RequestId)>,
-        (limit, looked_at): (usize, usize),
+        (limit, scan_limit): (usize, usize),
     ) -> (Vec<String>, Option<(u64, RequestId)>) {
         let below = path(below);
         let range = RequestRange {
@@ -162,9 +162,9 @@ mod tests {
             only_open,
             before,
         };
-        let mut room = Room::for_items(looked_at);
+        let mut budget = PageBudget::for_items(scan_limit);
         let page = store.reader.read(|view| {
-            view.requests_below(range, limit, &mut room, |request| {
+            view.requests_below(range, limit, &mut budget, |request| {
                 (request.id.as_str() != "hidden").then(|| request.id.to_string())
             })
         });
@@ -173,8 +173,8 @@ mod tests {
     }
 
     #[test]
-    fn requests_of_a_subtree_are_listed_newest_first_and_open_ones_only_while_they_are() {
-        let (_folder, store) = store();
+    fn subtree_requests_are_listed_newest_first_and_filtered() {
+        let (_dir, store) = store();
         let pending = RequestState::PendingReview;
         for (id, at, index) in [
             ("r1", "/a", 1),
@@ -203,8 +203,8 @@ mod tests {
     }
 
     #[test]
-    fn a_page_goes_on_where_it_ended_and_looks_at_so_many_only() {
-        let (_folder, store) = store();
+    fn request_page_resumes_at_cursor_within_scan_limit() {
+        let (_dir, store) = store();
         for index in 1..=4 {
             let id = format!("r{index}");
             put(&store, &id, "/a", RequestState::PendingReview, index);

@@ -39,7 +39,7 @@ pub trait Rows {
 }
 
 /// The namespaces of `map` strictly below `path`.
-pub(crate) fn below<'m>(
+pub(crate) fn descendants<'m>(
     map: &'m NamespaceMap,
     path: &'m NamespacePath,
 ) -> impl Iterator<Item = (&'m NamespacePath, &'m Arc<ConfigNamespace>)> {
@@ -50,7 +50,7 @@ pub(crate) fn below<'m>(
 }
 
 /// The config key at the end of the key of a live row.
-pub(super) fn key_of(namespace: &NamespacePath, row_key: &[u8]) -> Result<ConfigKey, ReadError> {
+pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> Result<ConfigKey, ReadError> {
     let prefix = keys::live_prefix(namespace, "").len();
     let text = row_key.get(prefix..).and_then(|key| std::str::from_utf8(key).ok());
     text.and_then(|text| ConfigKey::parse(text).ok())
@@ -64,7 +64,7 @@ impl<R: Rows> View<R> {
     /// The live version of a key; none if it is deleted or was never there. One look-up, two for a large value.
     pub fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, ReadError> {
         let row: Option<LiveRow> = self.0.record(Family::State, &keys::live(namespace, key))?;
-        row.map(|row| self.version_of(namespace, key, row)).transpose()
+        row.map(|row| self.resolve_live_row(namespace, key, row)).transpose()
     }
 
     /// The first `limit` keys of `namespace` that have a live value and begin with `prefix`.
@@ -77,10 +77,12 @@ impl<R: Rows> View<R> {
         let rows = self
             .0
             .keys(Family::State, &keys::live_prefix(namespace, prefix), limit)?;
-        rows.iter().map(|row_key| key_of(namespace, row_key)).collect()
+        rows.iter()
+            .map(|row_key| config_key_from_row(namespace, row_key))
+            .collect()
     }
 
-    pub(crate) fn version_of(
+    pub(crate) fn resolve_live_row(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -98,14 +100,14 @@ impl<R: Rows> View<R> {
 impl<R: Rows> View<R> {
     /// The API key whose text has the digest `hash`, also when it has ended.
     pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<ApiKeyRecord>, ReadError> {
-        match self.first_name(&keys::api_keys_by_hash(hash))? {
+        match self.first_key_suffix(&keys::api_keys_by_hash(hash))? {
             Some(name) => self.api_key(&name),
             None => Ok(None),
         }
     }
 
     /// What follows `prefix` in the first key that begins with it.
-    fn first_name(&self, prefix: &[u8]) -> Result<Option<String>, ReadError> {
+    fn first_key_suffix(&self, prefix: &[u8]) -> Result<Option<String>, ReadError> {
         let first = self.0.keys(Family::State, prefix, 1)?;
         let rest = first.first().and_then(|key| key.get(prefix.len()..));
         Ok(rest.map(|rest| String::from_utf8_lossy(rest).into_owned()))
@@ -163,19 +165,19 @@ impl<R: Rows> StateView for View<R> {
 
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, ReadError> {
         let live = keys::live_prefix(path, "");
-        if let Some(key) = self.first_name(&live)? {
+        if let Some(key) = self.first_key_suffix(&live)? {
             return Ok(ConfigKey::parse(&key).ok().map(Occupant::Key));
         }
-        if let Some(key) = self.first_name(&keys::drafts(path))? {
+        if let Some(key) = self.first_key_suffix(&keys::drafts(path))? {
             return Ok(ConfigKey::parse(&key).ok().map(Occupant::Draft));
         }
-        let open = self.first_name(&keys::open_requests(path))?;
+        let open = self.first_key_suffix(&keys::open_requests(path))?;
         Ok(open.and_then(|id| RequestId::parse(&id).ok()).map(Occupant::Request))
     }
 
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, ReadError> {
-        let has_past = self.first_name(&keys::entries(path))?.is_some();
-        Ok(has_past || self.first_name(&keys::live_prefix(path, ""))?.is_some())
+        let has_entry_row = self.first_key_suffix(&keys::entries(path))?.is_some();
+        Ok(has_entry_row || self.first_key_suffix(&keys::live_prefix(path, ""))?.is_some())
     }
 
     fn content_revision(&self, path: &NamespacePath) -> Result<u64, ReadError> {
@@ -214,8 +216,8 @@ impl<R: Rows> StateView for View<R> {
 
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, ReadError> {
         let rows = self.0.keys(Family::State, &[keys::IDEMPOTENCY_BY_END], limit)?;
-        let ended = rows.iter().filter_map(|row| keys::ended_idempotency(row));
-        Ok(ended.take_while(|(ends_at, _)| *ends_at < time).collect())
+        let expired = rows.iter().filter_map(|row| keys::parse_idempotency_by_end(row));
+        Ok(expired.take_while(|(ends_at, _)| *ends_at < time).collect())
     }
 
     fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, ReadError> {
@@ -270,9 +272,9 @@ mod tests {
     use crate::test_store::{dump, open, write};
 
     #[test]
-    fn an_entry_has_a_row_of_its_own_only_while_it_says_more_than_which_version_is_live() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let store = open(folder.path());
+    fn entry_row_exists_only_for_non_plain_entries() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let store = open(dir.path());
         let (namespace, name) = (path("/a"), key("K"));
         let plain = ConfigEntry::plain(&namespace, &name, 1);
         let described = ConfigEntry {

@@ -12,15 +12,15 @@ use confman_store_samples::{audit_event, key, namespace, path, request, request_
 use tempfile::TempDir;
 
 use super::rows::View;
-use super::{AuditPosition, AuditRange, LiveRange, Order, Room, Take};
+use super::{AuditPosition, AuditRange, FilterAction, LiveRange, Order, PageBudget};
 use crate::Store;
 use crate::generation::LARGE_VALUE_BYTES;
 use crate::test_store::{open, write};
 
 fn store() -> (TempDir, Store) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let store = open(folder.path());
-    (folder, store)
+    let dir = tempfile::tempdir().expect("a folder");
+    let store = open(dir.path());
+    (dir, store)
 }
 
 fn publish(at: &str, name: &str, number: u64, value: &str) -> [Change; 2] {
@@ -38,8 +38,8 @@ fn delete(at: &str, name: &str, number: u64) -> Change {
 }
 
 #[test]
-fn api_keys_are_found_by_what_callers_show_and_listed_by_name() {
-    let (_folder, store) = store();
+fn api_keys_are_found_by_digest_and_listed() {
+    let (_dir, store) = store();
     let named = |name: &str| confman_core::api_key::ApiKeyRecord {
         name: name.to_owned(),
         hash: Digest::of(name.as_bytes()),
@@ -57,19 +57,19 @@ fn api_keys_are_found_by_what_callers_show_and_listed_by_name() {
     };
     assert_eq!(found("writer"), Some(named("writer")));
     assert_eq!(found("write"), None);
-    let ended = confman_core::api_key::ApiKeyRecord {
+    let revoked = confman_core::api_key::ApiKeyRecord {
         revoked_at: Some(confman_store_samples::time(9)),
         ..named("writer")
     };
-    write(&store, 2, vec![Change::PutApiKey(Box::new(ended.clone()))]);
-    assert_eq!(found("writer"), Some(ended.clone()), "also when it has ended");
+    write(&store, 2, vec![Change::PutApiKey(Box::new(revoked.clone()))]);
+    assert_eq!(found("writer"), Some(revoked.clone()), "also when it has ended");
     let page = |after| {
         store
             .reader
             .read(|view| view.api_keys(after, 2, |_| true))
             .expect("readable")
     };
-    assert_eq!(page(None).items, [named("reader"), ended]);
+    assert_eq!(page(None).items, [named("reader"), revoked]);
     assert_eq!(page(None).next.as_deref(), Some("writer"));
     assert_eq!(page(Some("writer")).items, [named("zebra")]);
     assert_eq!(page(Some("writer")).next, None);
@@ -85,7 +85,12 @@ fn audit(at: &str, index: u64, seq: u32) -> Change {
 }
 
 /// Live versions of `/a` that begin with a prefix, after a key, and where they go on.
-fn listed_live(store: &Store, prefix: &str, after: Option<&str>, room: &mut Room) -> (Vec<Version>, Option<String>) {
+fn list_live(
+    store: &Store,
+    prefix: &str,
+    after: Option<&str>,
+    budget: &mut PageBudget,
+) -> (Vec<Version>, Option<String>) {
     let (namespace, after, mut items) = (path("/a"), after.map(key), Vec::new());
     let range = LiveRange {
         namespace: &namespace,
@@ -94,13 +99,13 @@ fn listed_live(store: &Store, prefix: &str, after: Option<&str>, room: &mut Room
     };
     let listing = store
         .reader
-        .read(|view| view.live_versions(range, room, |version| items.push(version)));
+        .read(|view| view.live_versions(range, budget, |version| items.push(version)));
     (items, listing.expect("a page").map(|key| key.to_string()))
 }
 
 #[test]
 fn live_values_are_listed_by_prefix_in_pages() {
-    let (_folder, store) = store();
+    let (_dir, store) = store();
     for name in ["B_ONE", "A_ONE", "A_TWO", "A_THREE"] {
         write(&store, 1, publish("/a", name, 1, "v").to_vec());
     }
@@ -109,7 +114,7 @@ fn live_values_are_listed_by_prefix_in_pages() {
     }
     write(&store, 3, vec![delete("/a", "A_TWO", 1)]);
     let names = |prefix: &str, after: Option<&str>, limit| {
-        let (items, next) = listed_live(&store, prefix, after, &mut Room::for_items(limit));
+        let (items, next) = list_live(&store, prefix, after, &mut PageBudget::for_items(limit));
         let names: Vec<String> = items.iter().map(|version| version.key.to_string()).collect();
         (names, next)
     };
@@ -124,8 +129,8 @@ fn live_values_are_listed_by_prefix_in_pages() {
 }
 
 #[test]
-fn live_value_is_the_last_published_however_large() {
-    let (_folder, store) = store();
+fn live_value_is_latest_version_of_any_size() {
+    let (_dir, store) = store();
     let large = "x".repeat(LARGE_VALUE_BYTES);
     for (number, value) in [(1, "small"), (2, large.as_str()), (3, "small again")] {
         write(&store, number, publish("/a", "K", number, value).to_vec());
@@ -135,7 +140,7 @@ fn live_value_is_the_last_published_however_large() {
             .expect("a read")
             .expect("a version");
         assert_eq!(*live, version("/a", "K", number, value));
-        let (listed, _) = listed_live(&store, "", None, &mut Room::for_items(9));
+        let (listed, _) = list_live(&store, "", None, &mut PageBudget::for_items(9));
         assert_eq!(listed, [Version::clone(&live)]);
     }
     write(&store, 4, vec![delete("/a", "K", 3)]);
@@ -143,29 +148,29 @@ fn live_value_is_the_last_published_however_large() {
 }
 
 #[test]
-fn page_ends_when_its_bytes_are_used_up_and_what_is_left_is_for_the_next_scan() {
-    let (_folder, store) = store();
+fn page_ends_when_byte_budget_is_exhausted() {
+    let (_dir, store) = store();
     let large = "x".repeat(LARGE_VALUE_BYTES);
     for name in ["A", "B", "C"] {
         write(&store, 1, publish("/a", name, 1, &large).to_vec());
     }
-    let mut room = Room {
+    let mut budget = PageBudget {
         items: 9,
         bytes: LARGE_VALUE_BYTES * 3 / 2,
     };
-    let (listed, next) = listed_live(&store, "", None, &mut room);
+    let (listed, next) = list_live(&store, "", None, &mut budget);
     assert_eq!((listed.len(), next.as_deref()), (2, Some("B")));
-    assert!(room.is_used_up());
-    let mut room = Room::for_items(9);
-    let (listed, next) = listed_live(&store, "", next.as_deref(), &mut room);
+    assert!(budget.is_used_up());
+    let mut budget = PageBudget::for_items(9);
+    let (listed, next) = list_live(&store, "", next.as_deref(), &mut budget);
     assert_eq!((listed.len(), next), (1, None));
-    assert_eq!(room.items, 8);
-    assert!((1..=Room::BYTES - LARGE_VALUE_BYTES).contains(&room.bytes));
+    assert_eq!(budget.items, 8);
+    assert!((1..=PageBudget::BYTES - LARGE_VALUE_BYTES).contains(&budget.bytes));
 }
 
 #[test]
-fn version_before_its_entry_is_as_good_as_after() {
-    let (_folder, store) = store();
+fn order_of_version_and_entry_changes_is_irrelevant() {
+    let (_dir, store) = store();
     let mut changes = publish("/a", "K", 1, "v").to_vec();
     changes.reverse();
     write(&store, 1, changes);
@@ -175,7 +180,7 @@ fn version_before_its_entry_is_as_good_as_after() {
 
 #[test]
 fn versions_are_listed_newest_first() {
-    let (_folder, store) = store();
+    let (_dir, store) = store();
     for number in 1..=300 {
         write(&store, number, publish("/a", "K", number, "v").to_vec());
     }
@@ -192,8 +197,8 @@ fn versions_are_listed_newest_first() {
 }
 
 #[test]
-fn request_is_listed_under_its_state_of_now_only() {
-    let (_folder, store) = store();
+fn request_is_listed_only_under_current_state() {
+    let (_dir, store) = store();
     for (state, index) in [(RequestState::PendingReview, 1), (RequestState::Published, 2)] {
         write(
             &store,
@@ -215,7 +220,7 @@ fn request_is_listed_under_its_state_of_now_only() {
     assert_eq!(store.reader.request(&request_id("r3")).expect("a read"), None);
 }
 
-fn all(order: Order) -> AuditRange {
+fn full_range(order: Order) -> AuditRange {
     AuditRange {
         from: Bound::Unbounded,
         to: Bound::Unbounded,
@@ -225,10 +230,11 @@ fn all(order: Order) -> AuditRange {
     }
 }
 
-fn audited(store: &Store, at: &str, range: AuditRange) -> Vec<(u64, u32)> {
-    let page = store
-        .reader
-        .read(|view| view.audit_below(&path(at), range, |_| Take::Keep).expect("a page"));
+fn audit_positions(store: &Store, at: &str, range: AuditRange) -> Vec<(u64, u32)> {
+    let page = store.reader.read(|view| {
+        view.audit_below(&path(at), range, |_| FilterAction::Keep)
+            .expect("a page")
+    });
     page.items
         .iter()
         .map(|event| (event.position.index, event.seq))
@@ -236,8 +242,8 @@ fn audited(store: &Store, at: &str, range: AuditRange) -> Vec<(u64, u32)> {
 }
 
 #[test]
-fn audit_of_a_namespace_is_that_of_everything_below_it_by_time() {
-    let (_folder, store) = store();
+fn namespace_audit_covers_subtree_in_time_order() {
+    let (_dir, store) = store();
     for (index, at) in [
         (1, "/"),
         (2, "/a"),
@@ -249,7 +255,7 @@ fn audit_of_a_namespace_is_that_of_everything_below_it_by_time() {
         write(&store, index, vec![audit(at, index, 0), audit(at, index, 1)]);
     }
     let indexes = |at: &str| {
-        let mut indexes: Vec<u64> = audited(&store, at, all(Order::OldestFirst))
+        let mut indexes: Vec<u64> = audit_positions(&store, at, full_range(Order::OldestFirst))
             .iter()
             .map(|at| at.0)
             .collect();
@@ -262,14 +268,14 @@ fn audit_of_a_namespace_is_that_of_everything_below_it_by_time() {
     assert_eq!(indexes("/a-b"), [300]);
     assert_eq!(indexes("/b"), [0_u64; 0]);
     assert_eq!(
-        audited(&store, "/a/b", all(Order::NewestFirst)),
+        audit_positions(&store, "/a/b", full_range(Order::NewestFirst)),
         [(301, 1), (301, 0), (3, 1), (3, 0)]
     );
 }
 
 #[test]
-fn audit_is_read_on_where_a_page_ended() {
-    let (_folder, store) = store();
+fn audit_page_resumes_at_cursor() {
+    let (_dir, store) = store();
     for index in 1..=5 {
         write(&store, index, vec![audit("/a", index, 0)]);
     }
@@ -277,12 +283,13 @@ fn audit_is_read_on_where_a_page_ended() {
         let mut seen = Vec::new();
         let mut range = AuditRange {
             limit: 2,
-            ..all(Order::NewestFirst)
+            ..full_range(Order::NewestFirst)
         };
         loop {
-            let page = store
-                .reader
-                .read(|view| view.audit_below(&path(at), range, |_| Take::Keep).expect("a page"));
+            let page = store.reader.read(|view| {
+                view.audit_below(&path(at), range, |_| FilterAction::Keep)
+                    .expect("a page")
+            });
             seen.extend(page.items.iter().map(|event| event.position.index));
             match page.next {
                 Some(next) => range.to = Bound::Excluded(next),
@@ -293,15 +300,15 @@ fn audit_is_read_on_where_a_page_ended() {
         let some = AuditRange {
             from: Bound::Excluded(AuditPosition { index: 2, seq: 0 }),
             to: Bound::Included(AuditPosition { index: 4, seq: 0 }),
-            ..all(Order::OldestFirst)
+            ..full_range(Order::OldestFirst)
         };
-        assert_eq!(audited(&store, at, some), [(3, 0), (4, 0)], "{at}");
+        assert_eq!(audit_positions(&store, at, some), [(3, 0), (4, 0)], "{at}");
     }
 }
 
 #[test]
-fn a_page_of_few_among_many_ends_after_a_bounded_walk_and_goes_on_there() {
-    let (_folder, store) = store();
+fn filtered_audit_page_stops_at_scan_limit() {
+    let (_dir, store) = store();
     for index in 1..=10 {
         write(&store, index, vec![audit("/a", index, 0)]);
     }
@@ -311,16 +318,19 @@ fn a_page_of_few_among_many_ends_after_a_bounded_walk_and_goes_on_there() {
         ("/", Order::NewestFirst),
         ("/a", Order::NewestFirst),
     ] {
-        let mut range = AuditRange { walk: 3, ..all(order) };
+        let mut range = AuditRange {
+            walk: 3,
+            ..full_range(order)
+        };
         let mut pages = Vec::new();
         loop {
-            let take = |event: &AuditEvent| match event.position.index {
-                5 => Take::Keep,
-                _ => Take::PassOver,
+            let filter = |event: &AuditEvent| match event.position.index {
+                5 => FilterAction::Keep,
+                _ => FilterAction::PassOver,
             };
             let page = store
                 .reader
-                .read(|view| view.audit_below(&path(at), range, take).expect("a page"));
+                .read(|view| view.audit_below(&path(at), range, filter).expect("a page"));
             pages.push(page.items.len());
             match (page.next, order) {
                 (Some(next), Order::OldestFirst) => range.from = Bound::Excluded(next),
@@ -331,10 +341,10 @@ fn a_page_of_few_among_many_ends_after_a_bounded_walk_and_goes_on_there() {
         assert_eq!(pages, [0, 1, 0, 0], "{at} {order:?}");
     }
     let until_five = |event: &AuditEvent| match event.position.index {
-        1..5 => Take::Keep,
-        _ => Take::End,
+        1..5 => FilterAction::Keep,
+        _ => FilterAction::End,
     };
-    let range = all(Order::OldestFirst);
+    let range = full_range(Order::OldestFirst);
     let page = store
         .reader
         .read(|view| view.audit_below(&path("/"), range, until_five).expect("a page"));
@@ -343,7 +353,7 @@ fn a_page_of_few_among_many_ends_after_a_bounded_walk_and_goes_on_there() {
 
 #[test]
 fn audit_head_counts_every_event() {
-    let (_folder, store) = store();
+    let (_dir, store) = store();
     write(&store, 1, vec![audit("/", 1, 0), audit("/", 1, 1)]);
     write(&store, 2, vec![audit("/", 2, 0)]);
     let head = store.reader.read(|view| view.audit_head().expect("a head"));
@@ -351,8 +361,8 @@ fn audit_head_counts_every_event() {
 }
 
 #[test]
-fn namespaces_below_are_in_path_order_and_survive_a_restart() {
-    let (folder, store) = store();
+fn descendants_are_in_path_order_after_restart() {
+    let (dir, store) = store();
     for at in ["/a/b", "/", "/a-b", "/a", "/a/b/c", "/b"] {
         write(&store, 1, vec![Change::PutNamespace(Box::new(namespace(at)))]);
     }
@@ -366,14 +376,14 @@ fn namespaces_below_are_in_path_order_and_survive_a_restart() {
     assert_eq!(below(&store, "/a"), ["/a/b", "/a/b/c"]);
     assert_eq!(below(&store, "/"), ["/a", "/a-b", "/a/b", "/a/b/c", "/b"]);
     drop(store);
-    let store = open(folder.path());
+    let store = open(dir.path());
     assert_eq!(below(&store, "/a"), ["/a/b", "/a/b/c"]);
     assert_eq!(store.reader.namespace(&path("/a")).as_deref(), Some(&namespace("/a")));
 }
 
 #[test]
-fn claim_is_gone_once_deleted() {
-    let (_folder, store) = store();
+fn deleted_claim_is_not_found() {
+    let (_dir, store) = store();
     let put = Change::PutClaim {
         kubernetes_namespace: "team".to_owned(),
         name: "payments".to_owned(),
@@ -395,8 +405,8 @@ fn claim_is_gone_once_deleted() {
 }
 
 #[test]
-fn later_entry_of_a_chunk_sees_what_the_earlier_ones_did() {
-    let (_folder, store) = store();
+fn staged_changes_are_visible_only_within_batch() {
+    let (_dir, store) = store();
     let put = Change::PutClaim {
         kubernetes_namespace: "team".to_owned(),
         name: "payments".to_owned(),
@@ -405,7 +415,7 @@ fn later_entry_of_a_chunk_sees_what_the_earlier_ones_did() {
     let mut changes = publish("/a", "K", 1, "v").to_vec();
     changes.extend([put, Change::PutNamespace(Box::new(namespace("/a/b")))]);
     write(&store, 1, changes);
-    let mut chunk = View::over(store.stats.state.published());
+    let mut batch = View::with_overlay(store.stats.state.visible());
     let gone = Change::DeleteClaim {
         kubernetes_namespace: "team".to_owned(),
         name: "payments".to_owned(),
@@ -417,12 +427,12 @@ fn later_entry_of_a_chunk_sees_what_the_earlier_ones_did() {
     };
     changes.extend([gone, audit("/a", 2, 0), Change::PutNamespace(Box::new(revised))]);
     changes.push(Change::PutNamespace(Box::new(namespace("/a/c"))));
-    chunk.write(changes).expect("the state can be read");
-    assert_eq!(chunk.claimed_path("team", "payments").expect("a read"), None);
-    let entry = chunk.entry(&path("/a"), &key("K")).expect("a read");
+    batch.stage(changes).expect("the state can be read");
+    assert_eq!(batch.claimed_path("team", "payments").expect("a read"), None);
+    let entry = batch.entry(&path("/a"), &key("K")).expect("a read");
     assert_eq!(entry.and_then(|entry| entry.live), Some(2));
-    assert_eq!(chunk.audit_head().expect("a head").count, 1);
-    let below = chunk.namespaces_below(&path("/a")).expect("a list");
+    assert_eq!(batch.audit_head().expect("a head").count, 1);
+    let below = batch.namespaces_below(&path("/a")).expect("a list");
     let below: Vec<(&str, u64)> = below
         .iter()
         .map(|found| (found.path.as_str(), found.revision))
@@ -440,7 +450,7 @@ fn later_entry_of_a_chunk_sees_what_the_earlier_ones_did() {
 
 #[test]
 fn applied_specs_are_found_by_object_and_digest() {
-    let (_folder, store) = store();
+    let (_dir, store) = store();
     let digest = Digest::from_bytes([7; 32]);
     let applied = Change::PutAppliedSpec {
         kubernetes_namespace: "apps".to_owned(),
@@ -460,7 +470,7 @@ fn applied_specs_are_found_by_object_and_digest() {
 
 #[test]
 fn stamp_keys_and_nonces_are_found() {
-    let (_folder, store) = store();
+    let (_dir, store) = store();
     let used = Change::PutNonce {
         nonce: "n1".to_owned(),
         request_id: request_id("r1"),

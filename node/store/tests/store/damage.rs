@@ -14,9 +14,9 @@ use openraft::storage::{RaftLogStorage as _, RaftStateMachine as _};
 use openraft::{RaftSnapshotBuilder as _, entry::RaftEntry as _};
 use tempfile::TempDir;
 
-use crate::fixtures::{append_durably, copy_folder, entry, log_id, open, told, try_open};
+use crate::fixtures::{append_durably, copy_dir, entry, error_chain, log_id, open, try_open};
 
-fn folder() -> TempDir {
+fn temp_dir() -> TempDir {
     tempfile::tempdir().expect("a folder")
 }
 
@@ -29,13 +29,13 @@ async fn append(store: &mut Store, indexes: std::ops::Range<u64>) {
 }
 
 /// A store with a hundred entries and a vote; the floor knows of all of it.
-async fn filled() -> TempDir {
-    let place = folder();
-    let mut store = open(place.path());
+async fn filled_store() -> TempDir {
+    let dir = temp_dir();
+    let mut store = open(dir.path());
     store.log.save_vote(&Vote::new(1, 1)).await.expect("a vote");
     append(&mut store, 0..100).await;
     store.log.close().await.expect("a clean end");
-    place
+    dir
 }
 
 /// The floor of entries is written when the store is closed, and not before.
@@ -47,8 +47,8 @@ fn lazy_floor() -> Options {
 }
 
 /// The WAL files of the log, oldest first.
-fn wal_files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder.join("log")).expect("the log's folder");
+fn wal_files(dir: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir.join("log")).expect("the log's folder");
     let mut files: Vec<PathBuf> = entries
         .map(|entry| entry.expect("an entry").path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "log"))
@@ -57,8 +57,8 @@ fn wal_files(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
-fn newest_wal(folder: &Path) -> PathBuf {
-    wal_files(folder).pop().expect("a WAL")
+fn newest_wal(dir: &Path) -> PathBuf {
+    wal_files(dir).pop().expect("a WAL")
 }
 
 async fn last_index(store: &mut Store) -> Option<u64> {
@@ -67,9 +67,9 @@ async fn last_index(store: &mut Store) -> Option<u64> {
 }
 
 #[tokio::test]
-async fn flipped_bit_in_the_middle_of_the_wal_is_refused() {
-    let place = filled().await;
-    let wal = newest_wal(place.path());
+async fn flipped_bit_inside_wal_is_rejected() {
+    let dir = filled_store().await;
+    let wal = newest_wal(dir.path());
     let pristine = fs::read(&wal).expect("the WAL");
     let written = pristine.iter().rposition(|byte| *byte != 0).expect("something") + 1;
     for part in 1..10 {
@@ -77,28 +77,28 @@ async fn flipped_bit_in_the_middle_of_the_wal_is_refused() {
         let mut damaged = pristine.clone();
         damaged[at] ^= 0x10;
         fs::write(&wal, &damaged).expect("damaged");
-        let refused = try_open(place.path()).err().expect("an error");
-        assert!(matches!(refused, OpenError::Log(_)), "byte {at}: {refused:?}");
+        let error = try_open(dir.path()).err().expect("an error");
+        assert!(matches!(error, OpenError::Log(_)), "byte {at}: {error:?}");
         assert!(
-            told(&refused).contains("empty"),
+            error_chain(&error).contains("empty"),
             "it says what to do: {}",
-            told(&refused)
+            error_chain(&error)
         );
     }
     fs::write(&wal, &pristine).expect("restored");
-    assert_eq!(last_index(&mut open(place.path())).await, Some(99));
+    assert_eq!(last_index(&mut open(dir.path())).await, Some(99));
 }
 
 #[tokio::test]
-async fn torn_end_of_the_wal_that_nobody_acknowledged_is_dropped() {
-    let place = filled().await;
-    let wal = newest_wal(place.path());
+async fn unacknowledged_torn_wal_tail_is_dropped() {
+    let dir = filled_store().await;
+    let wal = newest_wal(dir.path());
     let before = fs::metadata(&wal).expect("the WAL").len();
-    let mut store = confman_store::open(place.path(), &lazy_floor()).expect("the folder opens");
+    let mut store = confman_store::open(dir.path(), &lazy_floor()).expect("the folder opens");
     append(&mut store, 100..101).await;
     // The floor of the last entry is written with a delay, or when the store is closed; copying before is a crash.
-    let copy = folder();
-    copy_folder(place.path(), copy.path());
+    let copy = temp_dir();
+    copy_dir(dir.path(), copy.path());
     drop(store);
     let torn = newest_wal(copy.path());
     let length = fs::metadata(&torn).expect("the WAL").len();
@@ -112,74 +112,77 @@ async fn torn_end_of_the_wal_that_nobody_acknowledged_is_dropped() {
 }
 
 #[tokio::test]
-async fn cut_wal_behind_the_floor_is_refused() {
-    let place = filled().await;
-    let wal = newest_wal(place.path());
+async fn wal_truncated_below_floor_is_rejected() {
+    let dir = filled_store().await;
+    let wal = newest_wal(dir.path());
     let length = fs::metadata(&wal).expect("the WAL").len();
     let file = OpenOptions::new().write(true).open(&wal).expect("the WAL");
     file.set_len(length / 2).expect("cut");
-    let refused = try_open(place.path()).err().expect("an error");
-    let OpenError::Log(OpenLogError::BehindFloor { complaint }) = &refused else {
-        unreachable!("{refused:?}")
+    let error = try_open(dir.path()).err().expect("an error");
+    let OpenError::Log(OpenLogError::BehindFloor { complaint }) = &error else {
+        unreachable!("{error:?}")
     };
     assert!(complaint.contains("up to"), "{complaint}");
-    assert!(told(&refused).contains("joins as a new member"), "it says what to do");
+    assert!(
+        error_chain(&error).contains("joins as a new member"),
+        "it says what to do"
+    );
 }
 
 #[tokio::test]
-async fn missing_wal_behind_the_floor_is_refused() {
-    let place = filled().await;
-    for wal in wal_files(place.path()) {
+async fn missing_wal_is_rejected() {
+    let dir = filled_store().await;
+    for wal in wal_files(dir.path()) {
         fs::remove_file(wal).expect("removed");
     }
-    let refused = try_open(place.path()).err().expect("an error");
-    assert!(matches!(refused, OpenError::Log(_)), "{refused:?}");
+    let error = try_open(dir.path()).err().expect("an error");
+    assert!(matches!(error, OpenError::Log(_)), "{error:?}");
     assert!(
-        told(&refused).contains("empty"),
+        error_chain(&error).contains("empty"),
         "it says what to do: {}",
-        told(&refused)
+        error_chain(&error)
     );
 }
 
 #[tokio::test]
-async fn missing_log_is_refused() {
-    let place = filled().await;
-    fs::remove_dir_all(place.path().join("log")).expect("removed");
-    let refused = try_open(place.path()).err().expect("an error");
+async fn missing_log_is_rejected() {
+    let dir = filled_store().await;
+    fs::remove_dir_all(dir.path().join("log")).expect("removed");
+    let error = try_open(dir.path()).err().expect("an error");
     assert!(
-        matches!(refused, OpenError::Log(OpenLogError::BehindFloor { .. })),
-        "{refused:?}"
+        matches!(error, OpenError::Log(OpenLogError::BehindFloor { .. })),
+        "{error:?}"
     );
 }
 
 #[tokio::test]
-async fn forgotten_vote_is_refused_however_soon_after_it_was_given() {
-    let place = folder();
-    let mut store = confman_store::open(place.path(), &lazy_floor()).expect("the folder opens");
+async fn lost_vote_is_rejected_despite_floor_lag() {
+    let dir = temp_dir();
+    let mut store = confman_store::open(dir.path(), &lazy_floor()).expect("the folder opens");
     store.log.save_vote(&Vote::new(1, 1)).await.expect("a vote");
-    let (before, after) = (folder(), folder());
-    copy_folder(&place.path().join("log"), before.path());
+    let (before, after) = (temp_dir(), temp_dir());
+    copy_dir(&dir.path().join("log"), before.path());
     store.log.save_vote(&Vote::new(2, 1)).await.expect("a vote");
-    copy_folder(place.path(), after.path());
+    copy_dir(dir.path(), after.path());
     fs::remove_dir_all(after.path().join("log")).expect("removed");
     fs::create_dir(after.path().join("log")).expect("a folder");
-    copy_folder(before.path(), &after.path().join("log"));
-    let refused = try_open(after.path()).err().expect("an error");
-    assert!(told(&refused).contains("vote"), "{}", told(&refused));
+    copy_dir(before.path(), &after.path().join("log"));
+    let error = try_open(after.path()).err().expect("an error");
+    assert!(error_chain(&error).contains("vote"), "{}", error_chain(&error));
 }
 
 #[tokio::test]
-async fn floor_is_written_soon_after_the_last_entry_without_a_clean_end() {
-    let place = folder();
-    let mut store = open(place.path());
+async fn floor_is_raised_without_clean_shutdown() {
+    let dir = temp_dir();
+    let mut store = open(dir.path());
     append(&mut store, 0..10).await;
-    let copy = folder();
+    let copy = temp_dir();
     // Wait for the flusher to raise the floor: then a copy with a cut WAL is refused.
     for _ in 0..1000 {
         tokio::time::sleep(std::time::Duration::from_millis(10)).await;
         fs::remove_dir_all(copy.path()).expect("removed");
         fs::create_dir(copy.path()).expect("a folder");
-        copy_folder(place.path(), copy.path());
+        copy_dir(dir.path(), copy.path());
         let wal = newest_wal(copy.path());
         let length = fs::metadata(&wal).expect("the WAL").len();
         let file = OpenOptions::new().write(true).open(&wal).expect("the WAL");
@@ -193,48 +196,48 @@ async fn floor_is_written_soon_after_the_last_entry_without_a_clean_end() {
 }
 
 #[tokio::test]
-async fn damaged_floor_is_refused() {
-    let place = filled().await;
-    let floor = place.path().join("floor");
+async fn damaged_floor_is_rejected() {
+    let dir = filled_store().await;
+    let floor = dir.path().join("floor");
     let file = OpenOptions::new().write(true).open(&floor).expect("the floor");
     file.write_all_at(&[0xff; 8192], 0).expect("damaged");
-    let refused = try_open(place.path()).err().expect("an error");
-    assert!(matches!(refused, OpenError::Floor { .. }), "{refused:?}");
+    let error = try_open(dir.path()).err().expect("an error");
+    assert!(matches!(error, OpenError::Floor { .. }), "{error:?}");
     fs::remove_file(&floor).expect("removed");
-    let refused = try_open(place.path()).err().expect("an error");
-    assert!(matches!(refused, OpenError::Floor { .. }), "{refused:?}");
+    let error = try_open(dir.path()).err().expect("an error");
+    assert!(matches!(error, OpenError::Floor { .. }), "{error:?}");
 }
 
 #[tokio::test]
-async fn damaged_or_missing_identity_is_refused() {
-    let place = filled().await;
-    let identity = place.path().join("identity");
+async fn damaged_or_missing_identity_is_rejected() {
+    let dir = filled_store().await;
+    let identity = dir.path().join("identity");
     let mut bytes = fs::read(&identity).expect("the identity");
     bytes[10] ^= 1;
     fs::write(&identity, &bytes).expect("damaged");
-    let refused = try_open(place.path()).err().expect("an error");
+    let error = try_open(dir.path()).err().expect("an error");
     assert!(
-        matches!(refused, OpenError::Identity(IdentityError::Unreadable { .. })),
-        "{refused:?}"
+        matches!(error, OpenError::Identity(IdentityError::Unreadable { .. })),
+        "{error:?}"
     );
     bytes[10] ^= 1;
     fs::remove_file(&identity).expect("removed");
-    let floor = fs::read(place.path().join("floor")).expect("the floor");
-    let refused = try_open(place.path()).err().expect("an error");
+    let floor = fs::read(dir.path().join("floor")).expect("the floor");
+    let error = try_open(dir.path()).err().expect("an error");
     assert!(
-        matches!(refused, OpenError::Identity(IdentityError::Missing { .. })),
-        "{refused:?}"
+        matches!(error, OpenError::Identity(IdentityError::Missing { .. })),
+        "{error:?}"
     );
     // So that restoring the file, as the message says, brings back all that this node has acknowledged.
-    assert_eq!(fs::read(place.path().join("floor")).expect("the floor"), floor);
+    assert_eq!(fs::read(dir.path().join("floor")).expect("the floor"), floor);
     fs::write(&identity, &bytes).expect("restored");
-    assert_eq!(last_index(&mut open(place.path())).await, Some(99));
+    assert_eq!(last_index(&mut open(dir.path())).await, Some(99));
 }
 
 #[tokio::test]
-async fn state_that_ends_before_the_log_begins_is_refused() {
-    let place = folder();
-    let mut store = open(place.path());
+async fn state_behind_purged_log_is_rejected() {
+    let dir = temp_dir();
+    let mut store = open(dir.path());
     append(&mut store, 0..20).await;
     let entries = store.log.try_get_log_entries(0..20).await.expect("the log");
     let entries = futures::stream::iter(entries.into_iter().map(|entry| Ok((entry, None))));
@@ -244,7 +247,7 @@ async fn state_that_ends_before_the_log_begins_is_refused() {
     store.log.purge(log_id(1, 15)).await.expect("purged");
     store.log.close().await.expect("a clean end");
     drop((store, builder, snapshot));
-    let mut store = open(place.path());
+    let mut store = open(dir.path());
     let left: Vec<u64> = store
         .log
         .try_get_log_entries(..)
@@ -256,39 +259,39 @@ async fn state_that_ends_before_the_log_begins_is_refused() {
     assert_eq!(left, [16, 17, 18, 19], "the purge is on disk");
     drop(store);
     for part in ["state", "snapshots"] {
-        fs::remove_dir_all(place.path().join(part)).expect("removed");
+        fs::remove_dir_all(dir.path().join(part)).expect("removed");
     }
-    let refused = try_open(place.path()).err().expect("an error");
-    assert!(matches!(refused, OpenError::StateBehindLog { .. }), "{refused:?}");
+    let error = try_open(dir.path()).err().expect("an error");
+    assert!(matches!(error, OpenError::StateBehindLog { .. }), "{error:?}");
 }
 
 #[tokio::test]
-async fn second_process_is_kept_out_of_the_folder() {
-    let place = folder();
-    let store = open(place.path());
-    let refused = confman_store::open(place.path(), &Options::default())
+async fn locked_data_directory_cannot_be_opened() {
+    let dir = temp_dir();
+    let store = open(dir.path());
+    let error = confman_store::open(dir.path(), &Options::default())
         .err()
         .expect("an error");
     assert!(
-        matches!(refused, OpenError::Identity(IdentityError::Locked { .. })),
-        "{refused:?}"
+        matches!(error, OpenError::Identity(IdentityError::Locked { .. })),
+        "{error:?}"
     );
     let reader = store.reader.clone();
     drop(store);
     assert!(
-        confman_store::open(place.path(), &Options::default()).is_err(),
+        confman_store::open(dir.path(), &Options::default()).is_err(),
         "a reader still uses it"
     );
     drop(reader);
-    open(place.path());
+    open(dir.path());
 }
 
 #[tokio::test]
-async fn identity_stays_and_counts_its_starts() {
-    let place = folder();
-    let first = open(place.path()).identity.get();
+async fn identity_persists_and_counts_incarnations() {
+    let dir = temp_dir();
+    let first = open(dir.path()).identity.get();
     assert!(first.node_id > 0 && first.node_id < 1 << 53);
-    let store = open(place.path());
+    let store = open(dir.path());
     let second = store.identity.get();
     assert_eq!(
         (second.node_id, second.incarnation),
@@ -303,5 +306,5 @@ async fn identity_stays_and_counts_its_starts() {
         Err(IdentityError::OtherCluster { .. })
     ));
     drop(store);
-    assert_eq!(open(place.path()).identity.get().cluster_id, Some(cluster));
+    assert_eq!(open(dir.path()).identity.get().cluster_id, Some(cluster));
 }

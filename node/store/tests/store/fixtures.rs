@@ -9,13 +9,13 @@ use openraft::storage::{IOFlushed, RaftLogStorage as _};
 use openraft::type_config::TypeConfigExt as _;
 
 /// Opens the store in `folder` with the defaults.
-pub(crate) fn open(folder: &Path) -> Store {
-    try_open(folder).expect("the folder opens")
+pub(crate) fn open(dir: &Path) -> Store {
+    try_open(dir).expect("the folder opens")
 }
 
 /// The same, or why it was refused.
-pub(crate) fn try_open(folder: &Path) -> Result<Store, OpenError> {
-    confman_store::open(folder, &Options::default())
+pub(crate) fn try_open(dir: &Path) -> Result<Store, OpenError> {
+    confman_store::open(dir, &Options::default())
 }
 
 /// Id of entry `index` written by the leader of `term`, node 1.
@@ -43,18 +43,18 @@ pub(crate) async fn append_durably(store: &mut Store, entries: Vec<Entry>) {
 }
 
 /// Everything an error says, causes included.
-pub(crate) fn told(error: &OpenError) -> String {
+pub(crate) fn error_chain(error: &OpenError) -> String {
     confman_core::causes::with_causes(error)
 }
 
 /// Copies what is in the folder `from` into the folder `to`.
-pub(crate) fn copy_folder(from: &Path, to: &Path) {
+pub(crate) fn copy_dir(from: &Path, to: &Path) {
     for entry in fs::read_dir(from).expect("a folder") {
         let path = entry.expect("an entry").path();
         let target = to.join(path.file_name().expect("a name"));
         if path.is_dir() {
             fs::create_dir_all(&target).expect("a folder");
-            copy_folder(&path, &target);
+            copy_dir(&path, &target);
         } else {
             fs::copy(&path, &target).expect("a copy");
         }

@@ -18,7 +18,8 @@ use confman_core::principal::Principal;
 use confman_core::proposal::{Command, InitialiseCluster, Proposal};
 use confman_store::types::{Entry, LogId, Membership, Vote};
 use confman_store::{
-    AuditRange, EncodedProposal, LiveRange, Member, Options, Order, ReadError, Room, SnapshotView, Store, Take,
+    AuditRange, EncodedProposal, FilterAction, LiveRange, Member, Options, Order, PageBudget, ReadError, SnapshotView,
+    Store,
 };
 use confman_store_samples::{cluster_id, proposal, put};
 use openraft::storage::{RaftLogStorage as _, RaftStateMachine as _};
@@ -26,31 +27,31 @@ use openraft::{EntryPayload, RaftLogReader as _, RaftSnapshotBuilder as _, Stora
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use crate::fixtures::{append_durably, copy_folder, entry, log_id, told, try_open};
+use crate::fixtures::{append_durably, copy_dir, entry, error_chain, log_id, try_open};
 
 /// Damages of the short form.
-const DAMAGES: u64 = 200;
+const DEFAULT_CASES: u64 = 200;
 /// Last entry of the volume.
-const LAST: u64 = 400;
+const LAST_INDEX: u64 = 400;
 /// Where in it the snapshot is; the log before it is gone.
-const SNAPSHOT: u64 = 200;
+const SNAPSHOT_INDEX: u64 = 200;
 
 /// What a node has and says.
 #[derive(Debug)]
-struct Found {
+struct RecoveredVolume {
     vote: Option<Vote>,
     last: Option<LogId>,
     /// None if it cannot be read: a node stops then.
     entries: Option<BTreeMap<u64, Entry>>,
     /// None if a part of it cannot be read.
-    answers: Option<Answers>,
+    contents: Option<StateContents>,
     /// Whether a node would go on after all that.
-    goes_on: bool,
+    keeps_running: bool,
 }
 
 /// Everything that readers are told.
 #[derive(Debug, PartialEq)]
-struct Answers {
+struct StateContents {
     cluster: Option<Arc<ClusterRecord>>,
     namespaces: Vec<Arc<ConfigNamespace>>,
     live: Vec<Version>,
@@ -84,7 +85,7 @@ fn command(index: u64) -> Command {
     })
 }
 
-fn written(index: u64) -> Entry {
+fn entry_at(index: u64) -> Entry {
     if index == 0 {
         let member = Member {
             address: "node-1:8445".to_owned(),
@@ -109,36 +110,36 @@ async fn apply_up_to(store: &mut Store, last: u64) -> std::io::Result<()> {
 
 /// A volume with everything that a node has after a while: several tables and a WAL of the log, large values, a snapshot, and
 /// entries that are not applied.
-async fn fill(folder: &Path) {
+async fn fill(dir: &Path) {
     let small = Options {
         log_write_buffer_bytes: 64 << 10,
         state_write_buffer_bytes: 64 << 10,
         ..Options::default()
     };
-    let mut store = confman_store::open(folder, &small).expect("an empty folder opens");
+    let mut store = confman_store::open(dir, &small).expect("an empty folder opens");
     store.identity.set_cluster_id(&cluster_id()).expect("bound");
     store.log.save_vote(&Vote::new_committed(1, 1)).await.expect("a vote");
-    for index in 0..=LAST {
-        append_durably(&mut store, vec![written(index)]).await;
-        if index == SNAPSHOT {
+    for index in 0..=LAST_INDEX {
+        append_durably(&mut store, vec![entry_at(index)]).await;
+        if index == SNAPSHOT_INDEX {
             apply_up_to(&mut store, index).await.expect("applied");
             let mut builder = store.state_machine.get_snapshot_builder().await;
             builder.build_snapshot().await.expect("a snapshot");
-            store.log.purge(log_id(1, SNAPSHOT - 50)).await.expect("purged");
+            store.log.purge(log_id(1, SNAPSHOT_INDEX - 50)).await.expect("purged");
         }
     }
-    apply_up_to(&mut store, LAST - 20).await.expect("applied");
+    apply_up_to(&mut store, LAST_INDEX - 20).await.expect("applied");
     store
         .log
-        .save_committed(Some(log_id(1, LAST - 10)))
+        .save_committed(Some(log_id(1, LAST_INDEX - 10)))
         .await
         .expect("queued");
     store.log.close().await.expect("a clean end");
 }
 
 /// Opens the volume as a node does; or why it is refused.
-async fn start(folder: &Path) -> Result<Found, String> {
-    let mut store = try_open(folder).map_err(|error| told(&error))?;
+async fn start(dir: &Path) -> Result<RecoveredVolume, String> {
+    let mut store = try_open(dir).map_err(|error| error_chain(&error))?;
     let initial = StorageHelper::new(&mut store.log, &mut store.state_machine)
         .with_id(1)
         .get_initial_state()
@@ -148,18 +149,21 @@ async fn start(folder: &Path) -> Result<Found, String> {
     let vote = store.log.read_vote().await.map_err(|error| error.to_string())?;
     let first = state.last_purged_log_id.map_or(0, |purged| purged.index + 1);
     let entries = store.log.try_get_log_entries(first..).await.ok();
-    let is_applied = apply_up_to(&mut store, LAST).await.is_ok();
-    let answers = store.reader.read(|view| answers(view).ok()).filter(|_| is_applied);
-    Ok(Found {
+    let is_applied = apply_up_to(&mut store, LAST_INDEX).await.is_ok();
+    let contents = store
+        .reader
+        .read(|view| read_contents(view).ok())
+        .filter(|_| is_applied);
+    Ok(RecoveredVolume {
         vote,
         last: state.last_log_id,
         entries: entries.map(|entries| entries.into_iter().map(|entry| (entry.log_id.index, entry)).collect()),
-        answers,
-        goes_on: store.fault.current().is_none(),
+        contents,
+        keeps_running: store.fault.current().is_none(),
     })
 }
 
-fn answers(view: &SnapshotView<'_>) -> Result<Answers, ReadError> {
+fn read_contents(view: &SnapshotView<'_>) -> Result<StateContents, ReadError> {
     use confman_core::state::StateView as _;
 
     let root = NamespacePath::root();
@@ -169,7 +173,7 @@ fn answers(view: &SnapshotView<'_>) -> Result<Answers, ReadError> {
         prefix: "",
         after: None,
     };
-    view.live_versions(range, &mut Room::for_items(1000), |version| live.push(version))?;
+    view.live_versions(range, &mut PageBudget::for_items(1000), |version| live.push(version))?;
     for version in &live {
         versions.extend(view.versions(&root, &version.key, None, 1000)?.items);
     }
@@ -180,19 +184,19 @@ fn answers(view: &SnapshotView<'_>) -> Result<Answers, ReadError> {
         limit: 10_000,
         walk: 10_000,
     };
-    Ok(Answers {
+    Ok(StateContents {
         cluster: view.cluster()?,
         namespaces: view.namespaces().values().cloned().collect(),
         live,
         versions,
-        audit: view.audit_below(&root, everything, |_| Take::Keep)?.items,
+        audit: view.audit_below(&root, everything, |_| FilterAction::Keep)?.items,
     })
 }
 
 /// The files of a volume with their lengths, without empty ones.
-fn files(folder: &Path) -> Vec<(PathBuf, u64)> {
+fn files(dir: &Path) -> Vec<(PathBuf, u64)> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(folder).expect("a folder") {
+    for entry in fs::read_dir(dir).expect("a folder") {
         let path = entry.expect("an entry").path();
         let length = fs::metadata(&path).expect("an entry").len();
         if path.is_dir() {
@@ -206,19 +210,19 @@ fn files(folder: &Path) -> Vec<(PathBuf, u64)> {
 }
 
 /// Damages one file in `folder`, and says how.
-fn damage(folder: &Path, random: &mut SmallRng) -> String {
-    let files = files(folder);
+fn damage(dir: &Path, random: &mut SmallRng) -> String {
+    let files = files(dir);
     let (path, length) = &files[random.random_range(0..files.len())];
-    let name = path.strip_prefix(folder).unwrap_or(path).display();
+    let name = path.strip_prefix(dir).unwrap_or(path).display();
     let mut bytes = fs::read(path).expect("a file");
     let at = random.random_range(0..*length);
-    let place = usize::try_from(at).expect("a small file");
+    let offset = usize::try_from(at).expect("a small file");
     let how = if random.random_bool(0.25) {
-        bytes.truncate(place);
+        bytes.truncate(offset);
         format!("{name} cut from {length} to {at} bytes")
     } else {
         let bit = random.random_range(0..8);
-        bytes[place] ^= 1 << bit;
+        bytes[offset] ^= 1 << bit;
         format!("{name} with bit {bit} of byte {at} of {length} flipped")
     };
     fs::write(path, bytes).expect("damaged");
@@ -226,20 +230,20 @@ fn damage(folder: &Path, random: &mut SmallRng) -> String {
 }
 
 /// What is wrong with how a damaged volume behaves.
-fn complaint(found: &Result<Found, String>, sound: &Found) -> Option<String> {
+fn find_problem(found: &Result<RecoveredVolume, String>, intact: &RecoveredVolume) -> Option<String> {
     let found = match found {
         Ok(found) => found,
-        Err(refused) if refused.contains("data directory") => return None,
-        Err(refused) => return Some(format!("it does not say what to do: {refused}")),
+        Err(message) if message.contains("data directory") => return None,
+        Err(message) => return Some(format!("it does not say what to do: {message}")),
     };
-    if found.vote != sound.vote {
+    if found.vote != intact.vote {
         return Some(format!("it votes again: it knows of {:?}", found.vote));
     }
-    if found.last != sound.last {
+    if found.last != intact.last {
         return Some(format!("its log ends at {:?}", found.last));
     }
-    let sound_entries = sound.entries.as_ref()?;
-    let is_written = |(index, entry): (&u64, &Entry)| sound_entries.get(index).is_none_or(|sound| sound == entry);
+    let intact_entries = intact.entries.as_ref()?;
+    let is_written = |(index, entry): (&u64, &Entry)| intact_entries.get(index).is_none_or(|intact| intact == entry);
     if found
         .entries
         .as_ref()
@@ -247,24 +251,24 @@ fn complaint(found: &Result<Found, String>, sound: &Found) -> Option<String> {
     {
         return Some("its log has other entries".to_owned());
     }
-    if found.answers.is_none() && found.goes_on {
+    if found.contents.is_none() && found.keeps_running {
         return Some("it goes on with a state that it cannot read".to_owned());
     }
-    let is_other = found.answers.is_some() && found.answers != sound.answers;
+    let is_other = found.contents.is_some() && found.contents != intact.contents;
     is_other.then(|| "it answers something else".to_owned())
 }
 
 /// The number in the environment variable `name`.
-fn number(name: &str) -> Option<u64> {
+fn env_number(name: &str) -> Option<u64> {
     let text = std::env::var(name).ok()?;
     Some(text.parse().expect("a number"))
 }
 
 #[tokio::test]
-async fn damaged_volume_gives_what_was_written_or_is_refused_with_what_to_do() {
-    let damages = number("FLIPS").unwrap_or(DAMAGES);
+async fn corrupt_volume_reads_correctly_or_is_rejected() {
+    let cases = env_number("FLIPS").unwrap_or(DEFAULT_CASES);
     // The same damages each time, unless `make damage` looks for others.
-    let seed = number("SEED").unwrap_or(1);
+    let seed = env_number("SEED").unwrap_or(1);
     eprintln!("SEED={seed}");
     let (pristine, copy) = (
         tempfile::tempdir().expect("a folder"),
@@ -272,42 +276,39 @@ async fn damaged_volume_gives_what_was_written_or_is_refused_with_what_to_do() {
     );
     fill(pristine.path()).await;
     let volume = copy.path().join("volume");
-    let renew = || {
+    let reset_volume = || {
         if volume.exists() {
             fs::remove_dir_all(&volume).expect("removed");
         }
         fs::create_dir(&volume).expect("a folder");
-        copy_folder(pristine.path(), &volume);
+        copy_dir(pristine.path(), &volume);
     };
-    renew();
-    let sound = start(&volume).await.expect("a sound volume opens");
-    let live = sound.answers.as_ref().map_or(0, |answers| answers.live.len());
-    assert_eq!((live, sound.last), (23, Some(log_id(1, LAST))));
+    reset_volume();
+    let intact = start(&volume).await.expect("a sound volume opens");
+    let live = intact.contents.as_ref().map_or(0, |contents| contents.live.len());
+    assert_eq!((live, intact.last), (23, Some(log_id(1, LAST_INDEX))));
 
-    let (mut refused, mut wrong) = (0, Vec::new());
-    for number in 0..damages {
-        renew();
+    let (mut rejected, mut wrong) = (0, Vec::new());
+    for number in 0..cases {
+        reset_volume();
         let mut random = SmallRng::seed_from_u64(seed.wrapping_add(number));
         let how = damage(&volume, &mut random);
         let found = start(&volume).await;
-        refused += u64::from(found.is_err());
-        if let Some(complaint) = complaint(&found, &sound) {
-            wrong.push(format!(
-                "SEED={} FLIPS=1: {how}: {complaint}",
-                seed.wrapping_add(number)
-            ));
+        rejected += u64::from(found.is_err());
+        if let Some(problem) = find_problem(&found, &intact) {
+            wrong.push(format!("SEED={} FLIPS=1: {how}: {problem}", seed.wrapping_add(number)));
         }
     }
-    eprintln!("{damages} damages, {refused} volumes refused");
-    assert!(wrong.is_empty(), "{} of {damages}:\n{}", wrong.len(), wrong.join("\n"));
+    eprintln!("{cases} damages, {rejected} volumes refused");
+    assert!(wrong.is_empty(), "{} of {cases}:\n{}", wrong.len(), wrong.join("\n"));
     assert!(
-        refused >= damages / 10,
-        "only {refused} of {damages} volumes were refused"
+        rejected >= cases / 10,
+        "only {rejected} of {cases} volumes were refused"
     );
 }
 
 #[tokio::test]
-async fn record_that_a_flip_marks_as_recycled_is_refused_and_not_read_for_ever() {
+async fn record_flipped_to_recyclable_is_rejected_without_hanging() {
     const HEADER_BYTES: usize = 7;
     for (database, name) in [("log", ".log"), ("log", "MANIFEST"), ("state", "MANIFEST")] {
         let volume = tempfile::tempdir().expect("a folder");
@@ -320,7 +321,7 @@ async fn record_that_a_flip_marks_as_recycled_is_refused_and_not_read_for_ever()
         let second_record = HEADER_BYTES + usize::from(u16::from_le_bytes([bytes[4], bytes[5]]));
         bytes[second_record + HEADER_BYTES - 1] ^= 0b100;
         fs::write(&path, bytes).expect("damaged");
-        let refused = start(volume.path()).await.expect_err("it is refused");
-        assert!(refused.contains(&format!("{} is damaged", path.display())), "{refused}");
+        let error = start(volume.path()).await.expect_err("it is refused");
+        assert!(error.contains(&format!("{} is damaged", path.display())), "{error}");
     }
 }

@@ -29,7 +29,7 @@ use confman_store::types::{
     TransferRequest, Vote, VoteRequest, VoteResponse,
 };
 use confman_store::{
-    Answer, EncodedProposal, Identity, Member, ReplicaHash, SnapshotChunk, SnapshotFile, SnapshotManifest,
+    EncodedProposal, EntryResult, Identity, Member, ReplicaHash, SnapshotChunk, SnapshotFile, SnapshotManifest,
 };
 use confman_store_samples::commands::commands;
 use confman_store_samples::{
@@ -89,7 +89,7 @@ struct Golden {
     seen: BTreeSet<String>,
 }
 
-fn folder() -> PathBuf {
+fn golden_dir() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden")
 }
 
@@ -111,7 +111,7 @@ impl Golden {
 
     /// The bytes in the file `name`, which are `bytes`.
     fn check_file(&mut self, name: &str, bytes: &[u8]) -> Vec<u8> {
-        let file = folder().join(name);
+        let file = golden_dir().join(name);
         if !file.exists() && std::env::var_os("CONFMAN_UPDATE_GOLDEN").is_some() {
             fs::write(&file, hex_lines(bytes)).expect("the golden file is written");
         }
@@ -150,16 +150,16 @@ fn snapshot_meta() -> SnapshotMeta {
 }
 
 #[test]
-fn every_record_and_every_key_has_its_golden_bytes() {
+fn records_and_keys_match_golden_bytes() {
     let mut golden = Golden::default();
     check_proposals(&mut golden);
     check_raft(&mut golden);
     check_rows(&mut golden);
-    check_rows_beside_versions(&mut golden);
+    check_other_rows(&mut golden);
     check_files(&mut golden);
     check_wire(&mut golden);
     keys::check(&mut golden);
-    let files = fs::read_dir(folder()).expect("the folder of golden files");
+    let files = fs::read_dir(golden_dir()).expect("the folder of golden files");
     let files: BTreeSet<String> = files
         .map(|file| file.expect("a file").file_name().to_string_lossy().into_owned())
         .collect();
@@ -229,7 +229,7 @@ fn check_raft(golden: &mut Golden) {
     );
 }
 
-fn sealed() -> Result<ConfigValue, ValueError> {
+fn encrypted_value() -> Result<ConfigValue, ValueError> {
     ConfigValue::from_text("five")?.with_envelope(vec![1, 2, 3], "2026", Digest::of(b"five"))
 }
 
@@ -345,7 +345,7 @@ fn check_rows(golden: &mut Golden) {
         ("json", ConfigValue::from_json_text("{\"b\":[1],\"a\":2}")),
         ("binary", ConfigValue::from_bytes(vec![0, 255])),
         ("secret-ref", ConfigValue::from_reference("vault://payments/stripe")),
-        ("sealed", sealed()),
+        ("sealed", encrypted_value()),
     ];
     for (name, value) in values {
         let value = Some(value.expect("a value"));
@@ -364,7 +364,7 @@ fn check_rows(golden: &mut Golden) {
     golden.check("text", &text);
 }
 
-fn check_rows_beside_versions(golden: &mut Golden) {
+fn check_other_rows(golden: &mut Golden) {
     golden.check("", &draft());
     golden.check("", &schema());
     golden.check("", &api_key());
@@ -490,7 +490,7 @@ fn check_wire(golden: &mut Golden) {
     ] {
         golden.check(
             name,
-            &Answer {
+            &EntryResult {
                 position: position(20),
                 verdict,
             },

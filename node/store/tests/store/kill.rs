@@ -19,12 +19,12 @@ use openraft::{EntryPayload, RaftLogReader as _, RaftSnapshotBuilder as _, Stora
 
 use crate::fixtures::{entry, log_id, open};
 
-const FOLDER: &str = "CONFMAN_STORE_CHILD";
-const TERM: &str = "CONFMAN_STORE_TERM";
+const DIR_VARIABLE: &str = "CONFMAN_STORE_CHILD";
+const TERM_VARIABLE: &str = "CONFMAN_STORE_TERM";
 const ROUNDS: u64 = 25;
 
 /// Entry `index` as every leader writes it, so that its content can be checked.
-fn written(term: u64, index: u64) -> Entry {
+fn entry_at(term: u64, index: u64) -> Entry {
     let value = "v".repeat(usize::try_from(index * 37 % 3000).expect("small"));
     let proposal = proposal(put("/a", &format!("K{index}"), &value));
     entry(term, index, EntryPayload::Normal(EncodedProposal::encode(&proposal)))
@@ -43,26 +43,26 @@ async fn apply_up_to(store: &mut Store, index: u64) {
 /// Writes until it is killed, up to eight appends at a time, and says what was acknowledged.
 #[tokio::test]
 async fn child_writes_until_killed() {
-    let Some(folder) = std::env::var_os(FOLDER).map(PathBuf::from) else {
+    let Some(dir) = std::env::var_os(DIR_VARIABLE).map(PathBuf::from) else {
         return;
     };
-    let term: u64 = std::env::var(TERM).expect("a term").parse().expect("a number");
-    let mut store = open(&folder);
+    let term: u64 = std::env::var(TERM_VARIABLE).expect("a term").parse().expect("a number");
+    let mut store = open(&dir);
     recover(&mut store).await;
-    let said = std::io::stdout();
-    let say = |line: String| writeln!(said.lock(), "{line}").expect("the parent listens");
+    let stdout = std::io::stdout();
+    let report = |line: String| writeln!(stdout.lock(), "{line}").expect("the parent listens");
     store
         .log
         .save_vote(&Vote::new_committed(term, 1))
         .await
         .expect("a vote");
-    say(format!("vote {term}"));
+    report(format!("vote {term}"));
     let last = store.log.get_log_state().await.expect("bounds").last_log_id;
     let mut next = last.map_or(0, |last| last.index + 1);
     let mut waiting = VecDeque::new();
     loop {
         let count = 1 + next % 7;
-        let entries: Vec<Entry> = (next..next + count).map(|index| written(term, index)).collect();
+        let entries: Vec<Entry> = (next..next + count).map(|index| entry_at(term, index)).collect();
         next += count;
         let (flushed, done) = TypeConfig::oneshot();
         store
@@ -76,7 +76,7 @@ async fn child_writes_until_killed() {
         }
         let (index, done) = waiting.pop_front().expect("there are eight");
         done.await.expect("an answer").expect("durable");
-        say(format!("ack {index}"));
+        report(format!("ack {index}"));
         apply_up_to(&mut store, index).await;
         if index % 20 == 0 {
             let mut builder = store.state_machine.get_snapshot_builder().await;
@@ -87,22 +87,22 @@ async fn child_writes_until_killed() {
     }
 }
 
-fn spawn(folder: &Path, term: u64) -> Child {
+fn spawn(dir: &Path, term: u64) -> Child {
     Command::new(std::env::current_exe().expect("the test knows its own program"))
         .args(["--exact", "kill::child_writes_until_killed", "--nocapture"])
-        .env(FOLDER, folder)
-        .env(TERM, term.to_string())
+        .env(DIR_VARIABLE, dir)
+        .env(TERM_VARIABLE, term.to_string())
         .stdout(Stdio::piped())
         .spawn()
         .expect("the test starts itself")
 }
 
 /// What a child said before it was killed, after about `acks` acknowledgements.
-fn run_and_kill(folder: &Path, term: u64, acks: u64) -> (Option<u64>, u64) {
-    let mut child = spawn(folder, term);
-    let said = BufReader::new(child.stdout.take().expect("a pipe"));
+fn run_and_kill(dir: &Path, term: u64, acks: u64) -> (Option<u64>, u64) {
+    let mut child = spawn(dir, term);
+    let stdout = BufReader::new(child.stdout.take().expect("a pipe"));
     let (mut last, mut count) = (None, 0);
-    for line in said.lines() {
+    for line in stdout.lines() {
         let line = line.expect("a line");
         if let Some(index) = line.strip_prefix("ack ") {
             last = Some(index.parse().expect("a number"));
@@ -144,7 +144,7 @@ async fn check(store: &mut Store, acknowledged: u64, term: u64) {
     assert_eq!(entries.len() as u64, last + 1 - first);
     for entry in entries {
         let found = entry.log_id();
-        assert_eq!(entry, written(found.leader_id.term, found.index));
+        assert_eq!(entry, entry_at(found.leader_id.term, found.index));
     }
     let (applied, _) = store.state_machine.applied_state().await.expect("the state");
     assert!(
@@ -156,13 +156,13 @@ async fn check(store: &mut Store, acknowledged: u64, term: u64) {
 
 #[tokio::test]
 async fn killed_writer_loses_nothing_acknowledged() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let mut total = 0;
     for round in 1..=ROUNDS {
         let acks = 1 + round * 31 % 97;
-        let (last, count) = run_and_kill(folder.path(), round, acks);
+        let (last, count) = run_and_kill(dir.path(), round, acks);
         total += count;
-        let mut store = open(folder.path());
+        let mut store = open(dir.path());
         check(&mut store, last.expect("something was acknowledged"), round).await;
     }
     assert!(

@@ -5,5 +5,5 @@ mod fixtures;
 mod flips;
 mod golden;
 mod kill;
-mod newer;
+mod newer_formats;
 mod suite;

@@ -26,51 +26,53 @@ fn build_error(error: &io::Error) -> BuildError {
     StorageError::read(TypeConfig::err_from_error(error))
 }
 
-struct Fresh;
+struct FreshStoreBuilder;
 
-impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for Fresh {
+impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for FreshStoreBuilder {
     async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), BuildError> {
-        let folder = tempfile::tempdir().map_err(|error| build_error(&error))?;
-        let Store { log, state_machine, .. } = open(folder.path());
-        Ok((folder, log, state_machine))
+        let dir = tempfile::tempdir().map_err(|error| build_error(&error))?;
+        let Store { log, state_machine, .. } = open(dir.path());
+        Ok((dir, log, state_machine))
     }
 }
 
 #[tokio::test]
-async fn openraft_finds_no_fault() {
-    Suite::test_all(Fresh).await.expect("the storage contract holds");
+async fn openraft_storage_suite_passes() {
+    Suite::test_all(FreshStoreBuilder)
+        .await
+        .expect("the storage contract holds");
 }
 
 #[tokio::test]
-async fn openraft_finds_no_fault_after_reopening() {
-    Suite::test_all(Reopened)
+async fn openraft_storage_suite_passes_with_reopening() {
+    Suite::test_all(ReopeningStoreBuilder)
         .await
         .expect("the storage contract holds on disk alone");
 }
 
 /// A store that reads nothing from memory: only what is on disk counts.
 #[derive(Clone)]
-struct Forgetful {
-    folder: Arc<Path>,
+struct ReopeningStore {
+    dir: Arc<Path>,
     store: Arc<Mutex<Option<Store>>>,
 }
 
-struct Reopened;
+struct ReopeningStoreBuilder;
 
-impl StoreBuilder<TypeConfig, Forgetful, Forgetful, [TempDir; 2]> for Reopened {
-    async fn build(&self) -> Result<([TempDir; 2], Forgetful, Forgetful), BuildError> {
+impl StoreBuilder<TypeConfig, ReopeningStore, ReopeningStore, [TempDir; 2]> for ReopeningStoreBuilder {
+    async fn build(&self) -> Result<([TempDir; 2], ReopeningStore, ReopeningStore), BuildError> {
         // The suite purges logs whose state was never applied, which a real node refuses to open: two folders.
         let new = || tempfile::tempdir().map_err(|error| build_error(&error));
-        let folders = [new()?, new()?];
-        let [log, state] = folders.each_ref().map(|folder| Forgetful {
-            folder: folder.path().into(),
-            store: Arc::new(Mutex::new(Some(open(folder.path())))),
+        let dirs = [new()?, new()?];
+        let [log, state] = dirs.each_ref().map(|dir| ReopeningStore {
+            dir: dir.path().into(),
+            store: Arc::new(Mutex::new(Some(open(dir.path())))),
         });
-        Ok((folders, log, state))
+        Ok((dirs, log, state))
     }
 }
 
-impl Forgetful {
+impl ReopeningStore {
     /// The store as it is, for a write.
     async fn lock(&self) -> MutexGuard<'_, Option<Store>> {
         self.store.lock().await
@@ -81,7 +83,7 @@ impl Forgetful {
         let mut store = self.store.lock().await;
         // Dropping the old one frees the folder.
         *store = None;
-        *store = Some(open(&self.folder));
+        *store = Some(open(&self.dir));
         store
     }
 }
@@ -90,7 +92,7 @@ fn opened<'s>(store: &'s mut MutexGuard<'_, Option<Store>>) -> &'s mut Store {
     store.as_mut().expect("opened with the lock")
 }
 
-impl RaftLogReader<TypeConfig> for Forgetful {
+impl RaftLogReader<TypeConfig> for ReopeningStore {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
@@ -110,7 +112,7 @@ impl RaftLogReader<TypeConfig> for Forgetful {
     }
 }
 
-impl RaftLogStorage<TypeConfig> for Forgetful {
+impl RaftLogStorage<TypeConfig> for ReopeningStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<TypeConfig>> {
@@ -154,7 +156,7 @@ impl RaftLogStorage<TypeConfig> for Forgetful {
     }
 }
 
-impl RaftStateMachine<TypeConfig> for Forgetful {
+impl RaftStateMachine<TypeConfig> for ReopeningStore {
     type SnapshotData = SnapshotDir;
     type SnapshotBuilder = Self;
 
@@ -188,7 +190,7 @@ impl RaftStateMachine<TypeConfig> for Forgetful {
     }
 }
 
-impl RaftSnapshotBuilder<TypeConfig> for Forgetful {
+impl RaftSnapshotBuilder<TypeConfig> for ReopeningStore {
     type SnapshotData = SnapshotDir;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {

@@ -12,7 +12,7 @@ use confman_core::audit::{AuditEvent, AuditHead};
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
-use confman_store::{AuditPosition, AuditRange, Order, SnapshotView, StateReader, Take};
+use confman_store::{AuditPosition, AuditRange, FilterAction, Order, SnapshotView, StateReader};
 use http::header::{ACCEPT, CACHE_CONTROL};
 use http::{HeaderValue, Response, StatusCode};
 use tokio::sync::Semaphore;
@@ -164,10 +164,10 @@ impl Walk {
             };
             let page = view.audit_below(&NamespacePath::root(), range, |event| {
                 if self.counted == self.head.count {
-                    return Take::End;
+                    return FilterAction::End;
                 }
                 failed = failed.take().or_else(|| self.write(event).err());
-                Take::PassOver
+                FilterAction::PassOver
             });
             page.map_err(io::Error::other)?;
         }

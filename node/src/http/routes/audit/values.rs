@@ -11,7 +11,7 @@ use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::effect::inheriting_descendants;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
-use confman_schema::Holding;
+use confman_schema::SchemaSet;
 use confman_store::{AuditPosition, Page, SnapshotView};
 use serde_json::value::RawValue;
 
@@ -50,7 +50,7 @@ struct Lookup<'a, 'r> {
     view: &'a SnapshotView<'r>,
     validator: &'a Judge,
     /// The result of [`masking_schemas`] for each namespace seen so far.
-    schemas: BTreeMap<NamespacePath, Vec<Holding>>,
+    schemas: BTreeMap<NamespacePath, Vec<SchemaSet>>,
     /// Size of the values read so far. Masked ones count too, since they come from the disk.
     bytes: usize,
 }
@@ -125,7 +125,7 @@ fn masking_schemas(
     view: &SnapshotView<'_>,
     validator: &Judge,
     namespace: &NamespacePath,
-) -> Result<Vec<Holding>, Problem> {
+) -> Result<Vec<SchemaSet>, Problem> {
     let descendants = inheriting_descendants(view, namespace).map_err(|error| storage_problem(&error))?;
     let owners = descendants.iter().filter(|it| it.settings.governance.schema.is_some());
     std::iter::once(namespace)

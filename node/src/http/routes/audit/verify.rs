@@ -10,7 +10,7 @@ use confman_core::access::Action;
 use confman_core::audit::{AuditHead, Chain, ChainError};
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
-use confman_store::{AuditPosition, AuditRange, Order, ReadError, SnapshotView, StateReader, Take};
+use confman_store::{AuditPosition, AuditRange, FilterAction, Order, ReadError, SnapshotView, StateReader};
 use http::Response;
 
 use super::position;
@@ -116,7 +116,7 @@ fn begin(view: &SnapshotView<'_>, start: Option<(u64, AuditPosition)>) -> Result
         limit: 1,
         walk: 1,
     };
-    let page = view.audit_below(&NamespacePath::root(), range, |_| Take::Keep)?;
+    let page = view.audit_below(&NamespacePath::root(), range, |_| FilterAction::Keep)?;
     let walk = page.items.first().map(|last| Walk {
         chain: Chain::after(count, last),
         last: Some(at),
@@ -138,14 +138,14 @@ impl Walk {
         let before = self.chain.count();
         view.audit_below(&NamespacePath::root(), range, |event| {
             if self.chain.count() == head.count || self.broken.is_some() {
-                return Take::End;
+                return FilterAction::End;
             }
             self.broken = self.chain.push(event).err();
             self.last = Some(AuditPosition {
                 index: event.position.index,
                 seq: event.seq,
             });
-            Take::PassOver
+            FilterAction::PassOver
         })?;
         if self.broken.is_none() && self.chain.count() == before {
             self.broken = self.chain.finish(head).err();

@@ -10,7 +10,7 @@ use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
-use confman_store::{AuditPosition, AuditRange, LiveRange, Order, ReadError, Room, SnapshotView, Take};
+use confman_store::{AuditPosition, AuditRange, FilterAction, LiveRange, Order, PageBudget, ReadError, SnapshotView};
 use http::Response;
 
 use super::App;
@@ -24,7 +24,7 @@ use crate::raft::read::Seen;
 use crate::secrets::Secrets;
 
 /// Most bytes that a page without values reads: only one value is in memory at a time, but each comes from the disk.
-const READ_BYTES: usize = 8 * Room::BYTES;
+const READ_BYTES: usize = 8 * PageBudget::BYTES;
 
 /// Pages of the audit log that are searched for a change set; a listing that paused for longer restarts.
 const MAX_AUDIT_PAGES: usize = 100;
@@ -131,9 +131,9 @@ impl Listing {
             let found = view.audit_below(namespace, range, |event| {
                 let is_of_set = event.workflow.as_ref().is_some_and(|it| it.set_position.is_some());
                 if is_of_set && event.resource.namespace == *namespace {
-                    Take::Keep
+                    FilterAction::Keep
                 } else {
-                    Take::PassOver
+                    FilterAction::PassOver
                 }
             })?;
             match found.next {
@@ -163,9 +163,13 @@ impl Listing {
         limit: usize,
         mut take: impl FnMut(Version),
     ) -> Result<Option<Place>, ReadError> {
-        let mut room = Room {
+        let mut room = PageBudget {
             items: limit,
-            bytes: if self.values.is_some() { Room::BYTES } else { READ_BYTES },
+            bytes: if self.values.is_some() {
+                PageBudget::BYTES
+            } else {
+                READ_BYTES
+            },
         };
         for namespace in self.visible(view.namespaces()) {
             let place = |key| Place {

@@ -14,7 +14,7 @@ use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::reviewers::waits_for;
 use confman_core::state::StateView as _;
-use confman_store::{ReadError, RequestRange, Room, SnapshotView};
+use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
 
 use crate::auth::access::{Namespaces, lineage, may};
@@ -25,7 +25,7 @@ use crate::http::extract::cursor;
 use crate::http::response::listing;
 
 /// Most bytes of requests that are read for one page.
-const READ_BYTES: usize = 8 * Room::BYTES;
+const READ_BYTES: usize = 8 * PageBudget::BYTES;
 
 /// Log index of the submission, and id.
 type Place = (u64, RequestId);
@@ -110,7 +110,7 @@ impl Listing {
             only_open: self.is_of_open_ones(),
             before: self.before.as_ref(),
         };
-        let mut room = Room {
+        let mut room = PageBudget {
             items: limits::REQUESTS_LOOKED_AT.value,
             bytes: READ_BYTES,
         };

@@ -11,7 +11,7 @@ use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{KeyChange, RequestState};
 use confman_core::state::StateView as _;
-use confman_store::{AuditRange, Order, ReadError, SnapshotView, Take};
+use confman_store::{AuditRange, FilterAction, Order, ReadError, SnapshotView};
 
 use crate::http::App;
 use crate::http::extract::call::storage_problem;
@@ -106,7 +106,7 @@ fn changes_since(
     let mut then = BTreeMap::new();
     let walked = view.audit_below(namespace, range, |event: &AuditEvent| {
         if event.time <= time {
-            return Take::End;
+            return FilterAction::End;
         }
         let published = event.change.as_ref().filter(|change| change.new_version.is_some());
         if let (Some(key), Some(change)) = (&event.resource.key, published)
@@ -115,7 +115,7 @@ fn changes_since(
         {
             then.insert(key.clone(), (change.previous_version, change.previous_digest));
         }
-        Take::PassOver
+        FilterAction::PassOver
     })?;
     if walked.next.is_some() {
         return Ok(None);

@@ -18,7 +18,7 @@ use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
 use confman_core::reviewers::{approvals, eligible_subjects};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
-use confman_store::{AuditPosition, AuditRange, Order, ReadError, SnapshotView, Take};
+use confman_store::{AuditPosition, AuditRange, FilterAction, Order, ReadError, SnapshotView};
 use serde::Serialize;
 
 use crate::auth::access::lineage;
@@ -118,9 +118,9 @@ fn changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest) -> 
     let page = view.audit_below(&request.namespace, range, |event| {
         let is_change = ChangeKind::of(event.action) == ChangeKind::Values && event.change.is_some();
         if is_change && event.resource.namespace == request.namespace {
-            Take::Keep
+            FilterAction::Keep
         } else {
-            Take::PassOver
+            FilterAction::PassOver
         }
     })?;
     Ok(page.items.into_iter().filter_map(|event| event.resource.key).collect())

@@ -24,14 +24,14 @@ pub(super) fn check(golden: &mut Golden) {
     check("applied", keys::APPLIED);
     check("cluster", keys::CLUSTER);
     check("audit-head", keys::AUDIT_HEAD);
-    for (name, key) in rows() {
+    for (name, key) in sample_keys() {
         check(name, &key);
     }
     for state in RequestState::ALL {
         let key = keys::request_by_state(state, &request_id("pr-1"));
         check(&format!("request-{state:?}").to_lowercase(), &key);
     }
-    assert_eq!(seen, declared(), "kinds of keys and samples differ");
+    assert_eq!(seen, declared_prefixes(), "kinds of keys and samples differ");
 
     golden.check_file("key-log-entry.hex", &keys::log_entry(u64::from(u32::MAX) + 9));
     golden.check_file("key-log-vote.hex", keys::VOTE);
@@ -41,7 +41,7 @@ pub(super) fn check(golden: &mut Golden) {
 }
 
 /// The first byte of every key of the state database.
-fn declared() -> BTreeSet<u8> {
+fn declared_prefixes() -> BTreeSet<u8> {
     let digits = DECLARATIONS.lines().filter_map(|line| {
         let (_, value) = line.strip_prefix("pub const ")?.split_once("= ")?;
         value.trim_start_matches("&[").strip_prefix("0x")?.get(..2)
@@ -51,7 +51,7 @@ fn declared() -> BTreeSet<u8> {
         .collect()
 }
 
-fn rows() -> Vec<(&'static str, Vec<u8>)> {
+fn sample_keys() -> Vec<(&'static str, Vec<u8>)> {
     let (namespace, key, request) = (path("/teams/payments"), key("MAX_RETRIES"), request_id("pr-1"));
     let digest = Digest::from_bytes([7; 32]);
     let submitted = (u64::from(u32::MAX) + 9, &request);

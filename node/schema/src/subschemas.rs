@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 use super::confman;
 use super::documents::{Document, ROOT_URI};
-use super::error::{Defect, SchemaError, shortened};
+use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::pointer::{fragment, join};
 use super::vocabulary::{self, Applicator, Applies};
 
@@ -66,8 +66,8 @@ impl<'a> Subschema<'a> {
     }
 
     /// The subschemas that it applies to the same value.
-    pub(super) fn in_place(&self) -> impl Iterator<Item = usize> {
-        let edges = self.edges.iter().filter(|edge| edge.applies.in_place());
+    pub(super) fn in_place_targets(&self) -> impl Iterator<Item = usize> {
+        let edges = self.edges.iter().filter(|edge| edge.applies.is_in_place());
         edges.map(|edge| edge.target)
     }
 
@@ -84,10 +84,10 @@ impl<'a> Subschema<'a> {
 
 /// All subschemas of a schema; the first is the schema itself.
 #[derive(Default)]
-pub(super) struct Survey<'a> {
+pub(super) struct SchemaGraph<'a> {
     pub(super) subschemas: Vec<Subschema<'a>>,
     /// How many were found by keywords from the top. The others, found through references, follow them.
-    pub(super) nested: usize,
+    pub(super) nested_count: usize,
     /// Each reference: its subschema, keyword and text.
     pub(super) references: Vec<(usize, &'a str, &'a str)>,
     /// The documents and the subschemas with an `$id`, by their URI.
@@ -103,31 +103,34 @@ pub(super) struct Survey<'a> {
     is_small: bool,
 }
 
-impl<'a> Survey<'a> {
+impl<'a> SchemaGraph<'a> {
     /// Walks the first of `documents` and whatever it refers to in `registry`. Its text has `text_bytes`.
-    pub(super) fn of(
+    pub(super) fn build(
         documents: &'a [Document],
         registry: &'a Registry<'a>,
         text_bytes: usize,
     ) -> Result<Self, SchemaError> {
         let root = &documents[0];
         if !is_schema(&root.json) {
-            return Err(SchemaError::new("", shape("a schema", "an object, true or false")));
+            return Err(SchemaError::new(
+                "",
+                shape_error("a schema", "an object, true or false"),
+            ));
         }
-        let mut survey = Self {
+        let mut graph = Self {
             is_small: documents.len() == 1 && text_bytes <= MAX_SCHEMA_BYTES,
             ..Self::default()
         };
         // The registry lets an `$id` in one document replace another document.
         for document in documents {
-            survey.resources.insert(document.uri.clone(), vec![&document.json]);
+            graph.resources.insert(document.uri.clone(), vec![&document.json]);
         }
-        let base = jsonschema::uri::from_str(ROOT_URI).map_err(|error| invalid("", &error))?;
-        survey.enter_nested(registry, &root.json, String::new(), (&Arc::new(base), root.draft()))?;
-        survey.nested = survey.subschemas.len();
-        survey.resolve_references(registry)?;
-        survey.check_skipped()?;
-        Ok(survey)
+        let base = jsonschema::uri::from_str(ROOT_URI).map_err(|error| reference_error("", &error))?;
+        graph.add_nested(registry, &root.json, String::new(), (&Arc::new(base), root.draft()))?;
+        graph.nested_count = graph.subschemas.len();
+        graph.resolve_references(registry)?;
+        graph.check_skipped()?;
+        Ok(graph)
     }
 
     /// True if the subschemas belong to several documents or `$id`s.
@@ -136,7 +139,7 @@ impl<'a> Survey<'a> {
     }
 
     /// Enters a subschema that may change the base URI and the draft of its parent.
-    fn enter_nested(
+    fn add_nested(
         &mut self,
         registry: &Registry<'_>,
         json: &'a Value,
@@ -145,19 +148,19 @@ impl<'a> Survey<'a> {
     ) -> Result<usize, SchemaError> {
         let draft = draft.detect(json);
         if draft == Draft::Unknown {
-            return Err(SchemaError::new(join(&pointer, "$schema"), Defect::Dialect));
+            return Err(SchemaError::new(join(&pointer, "$schema"), SchemaErrorKind::Dialect));
         }
         let Some(id) = draft.create_resource_ref(json).id().map(str::to_owned) else {
-            return self.enter(registry, json, pointer, (Arc::clone(base), draft));
+            return self.add_subschema(registry, json, pointer, (Arc::clone(base), draft));
         };
         let base = registry
             .resolve_uri(&base.as_ref().borrow(), &id)
-            .map_err(|error| invalid(&join(&pointer, draft.id_keyword()), &error))?;
+            .map_err(|error| reference_error(&join(&pointer, draft.id_keyword()), &error))?;
         self.resources.entry(base.to_string()).or_default().push(json);
-        self.enter(registry, json, pointer, (base, draft))
+        self.add_subschema(registry, json, pointer, (base, draft))
     }
 
-    fn enter(
+    fn add_subschema(
         &mut self,
         registry: &Registry<'_>,
         json: &'a Value,
@@ -173,7 +176,7 @@ impl<'a> Survey<'a> {
         if index >= MAX_SUBSCHEMAS_V2 {
             return Err(SchemaError::too_many(pointer, "subschemas", MAX_SUBSCHEMAS_V2));
         }
-        self.visit(&pointer)?;
+        self.check_path_limits(&pointer)?;
         let rules = json.as_object().map(|members| confman::read_rules(members, &pointer));
         self.subschemas.push(Subschema {
             rules: rules.transpose()?.unwrap_or_default(),
@@ -191,7 +194,7 @@ impl<'a> Survey<'a> {
     }
 
     /// Counts `pointer`, and refuses a schema whose paths take too much memory or time.
-    fn visit(&mut self, pointer: &str) -> Result<(), SchemaError> {
+    fn check_path_limits(&mut self, pointer: &str) -> Result<(), SchemaError> {
         self.visited_bytes = self.visited_bytes.saturating_add(pointer.len());
         // Release 0.1.0 has no such limits, and what it compiled must go on compiling.
         if self.is_small && self.subschemas.len() < MAX_SUBSCHEMAS && self.skipped.is_empty() {
@@ -222,14 +225,14 @@ impl<'a> Survey<'a> {
         value: &'a Value,
     ) -> Result<(), SchemaError> {
         let pointer = join(&self.subschemas[index].pointer, keyword);
-        self.visit(&pointer)?;
+        self.check_path_limits(&pointer)?;
         if let ("$ref" | "$dynamicRef" | "$recursiveRef", Some(reference)) = (keyword, value.as_str()) {
             self.references.push((index, keyword, reference));
             return Ok(());
         }
         let Some((applicator, since)) = vocabulary::applicator(keyword, value.is_array()) else {
-            if !vocabulary::DATA.contains(&keyword) && !confman::is_ours(keyword) {
-                self.skip(pointer, value);
+            if !vocabulary::DATA_KEYWORDS.contains(&keyword) && !confman::is_confman_keyword(keyword) {
+                self.record_skipped(pointer, value);
             }
             return Ok(());
         };
@@ -249,17 +252,17 @@ impl<'a> Survey<'a> {
             ),
             // The meta-schema refuses this, if the draft has the keyword.
             (Applicator::List(_) | Applicator::Map(_), _) => {
-                self.skip(pointer, value);
+                self.record_skipped(pointer, value);
                 return Ok(());
             }
         };
         for (pointer, child, applies) in children {
             if !is_schema(child) {
-                self.visit(&pointer)?;
-                self.skip(pointer, child);
+                self.check_path_limits(&pointer)?;
+                self.record_skipped(pointer, child);
                 continue;
             }
-            let target = self.enter_nested(registry, child, pointer, (&base, draft))?;
+            let target = self.add_nested(registry, child, pointer, (&base, draft))?;
             self.subschemas[index].edges.extend(applies.map(|applies| Edge {
                 applies,
                 target,
@@ -269,8 +272,8 @@ impl<'a> Survey<'a> {
         Ok(())
     }
 
-    fn skip(&mut self, pointer: String, value: &'a Value) {
-        if find_ours(value, &BTreeSet::new()).is_some() {
+    fn record_skipped(&mut self, pointer: String, value: &'a Value) {
+        if find_confman_keyword(value, &BTreeSet::new()).is_some() {
             self.skipped.push((pointer, value));
         }
     }
@@ -282,8 +285,11 @@ impl<'a> Survey<'a> {
             let target = self.resolve(registry, index, reference)?;
             if let Err(why) = target {
                 let subschema = &mut self.subschemas[index];
-                let reference = shortened(reference);
-                let error = SchemaError::new(join(&subschema.pointer, keyword), Defect::Reference { reference, why });
+                let reference = truncate_for_error(reference);
+                let error = SchemaError::new(
+                    join(&subschema.pointer, keyword),
+                    SchemaErrorKind::Reference { reference, why },
+                );
                 subschema.unresolved = (!is_ignored(subschema, keyword))
                     .then_some(error)
                     .or(subschema.unresolved.take());
@@ -330,8 +336,8 @@ impl<'a> Survey<'a> {
         index: usize,
         reference: &str,
     ) -> Result<Result<usize, &'static str>, SchemaError> {
-        const NOWHERE: &str = "does not resolve to a schema";
-        const OUTSIDE: &str = "points outside the document, and nothing is fetched: store that schema and refer to it as \
+        const UNRESOLVED: &str = "does not resolve to a schema";
+        const EXTERNAL: &str = "points outside the document, and nothing is fetched: store that schema and refer to it as \
              confman:/PATH?revision=N";
         if reference.is_empty() {
             return Ok(Err("is empty; \"#\" is the whole schema"));
@@ -340,44 +346,49 @@ impl<'a> Survey<'a> {
         let uri = reference.split_once('#').map_or(reference, |(uri, _)| uri);
         let document = resolver.lookup(if uri.is_empty() { "#" } else { uri });
         let Some(document) = document.ok().filter(|document| is_schema(document.contents())) else {
-            return Ok(Err(if reference.starts_with('#') { NOWHERE } else { OUTSIDE }));
+            return Ok(Err(if reference.starts_with('#') {
+                UNRESOLVED
+            } else {
+                EXTERNAL
+            }));
         };
         let (json, within, draft) = document.into_inner();
         let base = within.base_uri();
-        let claims = self.resources.get(base.as_str()).map(Vec::as_slice).unwrap_or_default();
+        let same_uri = self.resources.get(base.as_str()).map(Vec::as_slice).unwrap_or_default();
         let differs = || {
-            claims
+            same_uri
                 .iter()
                 .copied()
                 .any(|other| !std::ptr::eq(other, json) && other != json)
         };
-        let known = self.ambiguous.entry((std::ptr::from_ref(json), claims.len()));
+        let known = self.ambiguous.entry((std::ptr::from_ref(json), same_uri.len()));
         if *known.or_insert_with(differs) {
             return Ok(Err("is ambiguous: two schemas have that $id"));
         }
-        let document = self.enter(registry, json, format!("{uri}#"), (base, draft))?;
+        let document = self.add_subschema(registry, json, format!("{uri}#"), (base, draft))?;
         let Some(target) = resolver
             .lookup(reference)
             .ok()
             .filter(|target| is_schema(target.contents()))
         else {
-            return Ok(Err(NOWHERE));
+            return Ok(Err(UNRESOLVED));
         };
         let (json, within, draft) = target.into_inner();
         let pointer = format!("{}{}", self.subschemas[document].pointer, fragment(reference));
-        self.enter(registry, json, pointer, (within.base_uri(), draft)).map(Ok)
+        self.add_subschema(registry, json, pointer, (within.base_uri(), draft))
+            .map(Ok)
     }
 
     /// JSON Schema ignores unknown keywords; one of ours below such a keyword would be ignored with it.
     fn check_skipped(&self) -> Result<(), SchemaError> {
         let entered = self.by_address.keys().map(|(address, _)| *address).collect();
         for (pointer, value) in &self.skipped {
-            if let Some((rest, keyword)) = find_ours(value, &entered) {
+            if let Some((rest, keyword)) = find_confman_keyword(value, &entered) {
                 let why = "is under a keyword that JSON Schema does not define, so it would be ignored";
-                let keyword = shortened(keyword);
+                let keyword = truncate_for_error(keyword);
                 return Err(SchemaError::new(
                     format!("{pointer}{rest}"),
-                    Defect::Misplaced { keyword, why },
+                    SchemaErrorKind::Misplaced { keyword, why },
                 ));
             }
         }
@@ -407,11 +418,12 @@ fn dynamic_anchors(json: &Value) -> impl Iterator<Item = &str> {
 }
 
 /// The first keyword of ours in `value` that is not in one of the `entered` subschemas, with the pointer of its object.
-fn find_ours<'v>(value: &'v Value, entered: &BTreeSet<*const Value>) -> Option<(String, &'v str)> {
+fn find_confman_keyword<'v>(value: &'v Value, entered: &BTreeSet<*const Value>) -> Option<(String, &'v str)> {
     if entered.contains(&std::ptr::from_ref(value)) {
         return None;
     }
-    let below = |token: &str, child| find_ours(child, entered).map(|(rest, name)| (join("", token) + &rest, name));
+    let below =
+        |token: &str, child| find_confman_keyword(child, entered).map(|(rest, name)| (join("", token) + &rest, name));
     let in_object = |members: &'v Map<String, Value>| {
         let own = confman::find(members, |_| true).map(|name| (String::new(), name));
         own.or_else(|| members.iter().find_map(|(name, member)| below(name, member)))
@@ -421,11 +433,14 @@ fn find_ours<'v>(value: &'v Value, entered: &BTreeSet<*const Value>) -> Option<(
     in_items.or_else(|| value.as_object().and_then(in_object))
 }
 
-pub(super) fn shape(keyword: &str, wanted: &'static str) -> Defect {
+pub(super) fn shape_error(keyword: &str, wanted: &'static str) -> SchemaErrorKind {
     let keyword = keyword.to_owned();
-    Defect::Shape { keyword, wanted }
+    SchemaErrorKind::Shape { keyword, wanted }
 }
 
-fn invalid(pointer: &str, error: &jsonschema::ReferencingError) -> SchemaError {
-    SchemaError::new(pointer, Defect::Invalid(shortened(&error.to_string())))
+fn reference_error(pointer: &str, error: &jsonschema::ReferencingError) -> SchemaError {
+    SchemaError::new(
+        pointer,
+        SchemaErrorKind::Invalid(truncate_for_error(&error.to_string())),
+    )
 }

@@ -15,11 +15,11 @@ use openraft::storage::RaftStateMachine as _;
 use openraft::{EntryPayload, RaftSnapshotBuilder as _};
 use rocksdb::DB;
 
-use crate::fixtures::{append_durably, entry, open, told, try_open};
+use crate::fixtures::{append_durably, entry, error_chain, open, try_open};
 
-const WHAT_TO_DO: &str = "run the Confman version that wrote it";
+const UPGRADE_ADVICE: &str = "run the Confman version that wrote it";
 
-fn written(index: u64, command: Command) -> Entry {
+fn command_entry(index: u64, command: Command) -> Entry {
     let proposal = EncodedProposal::encode(&proposal(command));
     entry(1, index, EntryPayload::Normal(proposal))
 }
@@ -30,19 +30,19 @@ async fn apply(store: &mut Store, entries: Vec<Entry>) -> std::io::Result<()> {
 }
 
 #[tokio::test]
-async fn command_of_a_newer_version_stops_the_node_and_is_never_skipped() {
-    let folder = tempfile::tempdir().expect("a folder");
+async fn newer_command_stops_node_and_is_not_skipped() {
+    let dir = tempfile::tempdir().expect("a folder");
     let newer = || {
         let raise = RaiseClusterVersion {
             to: SUPPORTED_CLUSTER_VERSION + 1,
         };
         vec![
-            written(2, Command::RaiseClusterVersion(raise)),
-            written(3, put("/", "K", "after")),
+            command_entry(2, Command::RaiseClusterVersion(raise)),
+            command_entry(3, put("/", "K", "after")),
         ]
     };
-    let mut store = open(folder.path());
-    let first = vec![written(1, initialise(false))];
+    let mut store = open(dir.path());
+    let first = vec![command_entry(1, initialise(false))];
     apply(&mut store, first).await.expect("it is known");
     for _ in 0..2 {
         apply(&mut store, newer()).await.expect_err("it is not known");
@@ -50,16 +50,16 @@ async fn command_of_a_newer_version_stops_the_node_and_is_never_skipped() {
         assert!(fault.contains("at index 2"), "{fault}");
         assert!(fault.contains("Run the same Confman version"), "{fault}");
         assert_eq!(store.reader.applied().map(|position| position.index), Some(1));
-        apply(&mut store, vec![written(3, put("/", "K", "after"))])
+        apply(&mut store, vec![command_entry(3, put("/", "K", "after"))])
             .await
             .expect_err("nothing more is applied");
         drop(store);
-        store = open(folder.path());
+        store = open(dir.path());
     }
 }
 
 #[test]
-fn state_of_a_cluster_that_was_upgraded_is_not_read() {
+fn upgraded_cluster_record_is_rejected() {
     let record = |version| ClusterRecord {
         cluster_id: cluster_id(),
         kubernetes_namespace: "confman".to_owned(),
@@ -76,16 +76,13 @@ fn state_of_a_cluster_that_was_upgraded_is_not_read() {
     };
     let read = |version| decode::<ClusterRecord>(encode(&record(version)).into());
     assert_eq!(read(SUPPORTED_CLUSTER_VERSION), Ok(record(SUPPORTED_CLUSTER_VERSION)));
-    let refused = read(SUPPORTED_CLUSTER_VERSION + 1).expect_err("it is ahead");
-    assert!(matches!(refused, CodecError::NewerClusterVersion { .. }), "{refused}");
-    assert!(
-        refused.to_string().contains("members cannot be downgraded"),
-        "{refused}"
-    );
+    let error = read(SUPPORTED_CLUSTER_VERSION + 1).expect_err("it is ahead");
+    assert!(matches!(error, CodecError::NewerClusterVersion { .. }), "{error}");
+    assert!(error.to_string().contains("members cannot be downgraded"), "{error}");
 }
 
 /// Replaces a row in a database of a volume that no node uses; the row before.
-fn replace(database: &Path, family: &str, key: &[u8], with: impl FnOnce(&[u8]) -> Vec<u8>) -> Vec<u8> {
+fn replace_row(database: &Path, family: &str, key: &[u8], with: impl FnOnce(&[u8]) -> Vec<u8>) -> Vec<u8> {
     let options = rocksdb::Options::default();
     let families = DB::list_cf(&options, database).expect("it has families");
     let database = DB::open_cf(&options, database, families).expect("it opens");
@@ -103,29 +100,29 @@ fn in_next_format(bytes: &[u8]) -> Vec<u8> {
     next
 }
 
-fn refusal(folder: &Path) -> String {
-    let refused = told(&try_open(folder).map(drop).expect_err("it is refused"));
-    assert!(refused.contains(WHAT_TO_DO), "{refused}");
-    refused
+fn expect_open_error(dir: &Path) -> String {
+    let message = error_chain(&try_open(dir).map(drop).expect_err("it is refused"));
+    assert!(message.contains(UPGRADE_ADVICE), "{message}");
+    message
 }
 
 /// A volume with an entry, the state it led to, and a snapshot of that.
 async fn volume() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut store = open(folder.path());
-    let first = written(1, initialise(false));
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = open(dir.path());
+    let first = command_entry(1, initialise(false));
     append_durably(&mut store, vec![first.clone()]).await;
     apply(&mut store, vec![first]).await.expect("it is known");
     let mut builder = store.state_machine.get_snapshot_builder().await;
     builder.build_snapshot().await.expect("a snapshot");
     store.log.close().await.expect("a clean end");
-    folder
+    dir
 }
 
 #[tokio::test]
-async fn a_volume_with_anything_in_a_newer_format_is_refused_until_the_newer_program_is_back() {
-    let folder = volume().await;
-    let (log, state) = (folder.path().join("log"), folder.path().join("state/gen-1"));
+async fn volume_with_newer_format_is_rejected_unchanged() {
+    let dir = volume().await;
+    let (log, state) = (dir.path().join("log"), dir.path().join("state/gen-1"));
     let rows = [
         (&log, keys::META, keys::LOG_FORMAT, "the log has format 3"),
         (&log, keys::LOG, &keys::log_entry(1), "entry 1 of the log"),
@@ -137,42 +134,42 @@ async fn a_volume_with_anything_in_a_newer_format_is_refused_until_the_newer_pro
         ),
         (&state, Family::State.name(), keys::APPLIED, "envelope format 2"),
     ];
-    for (database, family, key, said) in rows {
-        let before = replace(database, family, key, in_next_format);
-        let refused = refusal(folder.path());
-        assert!(refused.contains(said), "{said}: {refused}");
-        replace(database, family, key, |_| before);
-        drop(open(folder.path()));
+    for (database, family, key, expected) in rows {
+        let before = replace_row(database, family, key, in_next_format);
+        let message = expect_open_error(dir.path());
+        assert!(message.contains(expected), "{expected}: {message}");
+        replace_row(database, family, key, |_| before);
+        drop(open(dir.path()));
     }
-    let identity = folder.path().join("identity");
+    let identity = dir.path().join("identity");
     let before = std::fs::read(&identity).expect("it is there");
     std::fs::write(&identity, in_next_format(&before)).expect("it can be written");
-    refusal(folder.path());
+    expect_open_error(dir.path());
     std::fs::write(&identity, before).expect("it can be written");
-    drop(open(folder.path()));
+    drop(open(dir.path()));
 }
 
 #[tokio::test]
-async fn a_program_that_cannot_read_the_state_leaves_its_snapshot_alone() {
-    let folder = volume().await;
-    let snapshot = folder.path().join("snapshots/1-1-1/manifest");
+async fn unreadable_newer_state_keeps_its_snapshot() {
+    let dir = volume().await;
+    let snapshot = dir.path().join("snapshots/1-1-1/manifest");
     let newer = in_next_format(&std::fs::read(&snapshot).expect("it is there"));
     std::fs::write(&snapshot, &newer).expect("it can be written");
-    let state = folder.path().join("state/gen-1");
-    replace(&state, Family::State.name(), keys::STATE_FORMAT, in_next_format);
-    refusal(folder.path());
+    let state = dir.path().join("state/gen-1");
+    replace_row(&state, Family::State.name(), keys::STATE_FORMAT, in_next_format);
+    expect_open_error(dir.path());
     assert_eq!(std::fs::read(&snapshot).ok(), Some(newer), "the newer program needs it");
 }
 
 #[tokio::test]
-async fn a_snapshot_in_a_newer_format_is_refused_with_what_to_do() {
-    let folder = volume().await;
-    let snapshot = folder.path().join("snapshots/1-1-1");
+async fn newer_snapshot_format_is_rejected_with_advice() {
+    let dir = volume().await;
+    let snapshot = dir.path().join("snapshots/1-1-1");
     SnapshotDir::load(&snapshot).expect("it is a snapshot");
     let manifest = snapshot.join("manifest");
     let newer = in_next_format(&std::fs::read(&manifest).expect("it is there"));
     std::fs::write(&manifest, newer).expect("it can be written");
-    let refused = SnapshotDir::load(&snapshot).expect_err("it is refused");
-    let refused = confman_core::causes::with_causes(&refused);
-    assert!(refused.contains(WHAT_TO_DO), "{refused}");
+    let error = SnapshotDir::load(&snapshot).expect_err("it is refused");
+    let error = confman_core::causes::with_causes(&error);
+    assert!(error.contains(UPGRADE_ADVICE), "{error}");
 }

@@ -5,78 +5,78 @@ use confman_core::schema::{MAX_VIOLATIONS, TOO_MANY};
 use serde_json::{Map, Value, json};
 
 use super::super::OpenChange;
-use super::{change, held, holding, key, object, one_key, places};
+use super::{change, key, locations, object, schema_for_key_a, schema_set, schema_value};
 
 #[test]
-fn the_first_of_two_required_keys_can_be_published_and_a_required_one_cannot_be_deleted() {
-    let both = holding([json!({ "required": ["a", "b"] })]);
+fn required_keys_can_be_added_singly_but_not_deleted() {
+    let both = schema_set([json!({ "required": ["a", "b"] })]);
     assert_eq!(change(&both, &json!({}), "a", Some(json!(1))), []);
     assert_eq!(change(&both, &json!({ "a": 1 }), "b", Some(json!(1))), []);
     let deleted = change(&both, &json!({ "a": 1, "b": 1 }), "a", None);
-    assert_eq!(places(&deleted), [("", "required")]);
+    assert_eq!(locations(&deleted), [("", "required")]);
     assert_eq!(deleted[0].message, "\"a\" is required");
     let second = change(&both, &json!({ "a": 1 }), "a", None);
     assert_eq!(
-        places(&second),
+        locations(&second),
         [("", "required")],
         "that b is missing is not new, that a is missing is"
     );
 }
 
 #[test]
-fn an_old_violation_elsewhere_does_not_stand_in_the_way() {
-    let ports = holding([json!({ "additionalProperties": { "type": "number" } })]);
+fn existing_violation_does_not_block_other_changes() {
+    let ports = schema_set([json!({ "additionalProperties": { "type": "number" } })]);
     let before = json!({ "old": "text", "new": 1 });
     assert_eq!(change(&ports, &before, "new", Some(json!(2))), []);
     assert_eq!(change(&ports, &before, "old", None), []);
     assert_eq!(
-        places(&change(&ports, &before, "new", Some(json!("text")))),
+        locations(&change(&ports, &before, "new", Some(json!("text")))),
         [("/new", "type")]
     );
     let other = change(&ports, &before, "old", Some(json!("other text")));
     assert_eq!(
-        places(&other),
+        locations(&other),
         [("/old", "type")],
         "another wrong value is a new violation"
     );
 }
 
 #[test]
-fn part_of_a_broken_value_can_be_repaired() {
-    let parts = one_key(
+fn invalid_value_can_be_partly_repaired() {
+    let parts = schema_for_key_a(
         &json!({ "required": ["x", "y"], "properties": { "n": { "type": "number" } }, "additionalProperties": false }),
     );
     let before = json!({ "a": { "n": "text", "z": 1 } });
     assert_eq!(change(&parts, &before, "a", Some(json!({ "n": 1, "z": 1 }))), []);
     assert_eq!(change(&parts, &before, "a", Some(json!({ "n": "text" }))), []);
     let worse = change(&parts, &before, "a", Some(json!({ "n": "text", "z": 1, "q": 1 })));
-    assert_eq!(places(&worse), [("/a/q", "additionalProperties")]);
+    assert_eq!(locations(&worse), [("/a/q", "additionalProperties")]);
 }
 
 #[test]
-fn a_condition_can_break_another_key() {
-    let tls = holding([json!({
+fn conditional_schema_reports_violation_in_other_key() {
+    let tls = schema_set([json!({
         "if": { "properties": { "tls": { "const": true } }, "required": ["tls"] },
         "then": { "properties": { "port": { "const": 443 } } },
     })]);
     let violations = change(&tls, &json!({ "port": 80 }), "tls", Some(json!(true)));
-    assert_eq!(places(&violations), [("/port", "const")]);
+    assert_eq!(locations(&violations), [("/port", "const")]);
     assert_eq!(change(&tls, &json!({ "port": 443 }), "tls", Some(json!(true))), []);
 }
 
 #[test]
-fn all_inherited_schemas_hold() {
-    let both = holding([
+fn all_inherited_schemas_apply() {
+    let both = schema_set([
         json!({ "properties": { "a": { "minimum": 1 } } }),
         json!({ "properties": { "a": { "maximum": 5 } } }),
     ]);
     assert_eq!(change(&both, &json!({}), "a", Some(json!(3))), []);
     assert_eq!(
-        places(&change(&both, &json!({}), "a", Some(json!(0)))),
+        locations(&change(&both, &json!({}), "a", Some(json!(0)))),
         [("/a", "minimum")]
     );
     assert_eq!(
-        places(&change(&both, &json!({}), "a", Some(json!(6)))),
+        locations(&change(&both, &json!({}), "a", Some(json!(6)))),
         [("/a", "maximum")]
     );
 }
@@ -110,14 +110,14 @@ const MESSAGES: &str = r#"
 "#;
 
 #[test]
-fn each_violation_has_its_place_its_keyword_and_a_message_without_the_value() -> Result<(), serde_json::Error> {
+fn violation_has_pointer_and_keyword_but_no_value() -> Result<(), serde_json::Error> {
     for row in MESSAGES.trim().lines() {
         let cells: Vec<_> = row.split(" | ").collect();
         assert_eq!(cells.len(), 5, "{row}");
         let (pointer, keyword, message) = (cells[2], cells[3], cells[4]);
         let (schema, value): (Value, Value) = (serde_json::from_str(cells[0])?, serde_json::from_str(cells[1])?);
-        let violations = change(&one_key(&schema), &json!({}), "a", Some(value));
-        assert_eq!(places(&violations), [(pointer, keyword)], "{row}");
+        let violations = change(&schema_for_key_a(&schema), &json!({}), "a", Some(value));
+        assert_eq!(locations(&violations), [(pointer, keyword)], "{row}");
         let text = &violations[0].message;
         assert!(text.contains(message) && !text.contains("hunter2"), "{row}: {text}");
     }
@@ -125,9 +125,9 @@ fn each_violation_has_its_place_its_keyword_and_a_message_without_the_value() ->
 }
 
 #[test]
-fn at_most_fifty_violations_are_listed_and_the_rest_is_counted() {
+fn violations_beyond_limit_are_counted() {
     let names: Vec<String> = (0..60).map(|at| format!("k{at:02}")).collect();
-    let required = holding([json!({ "required": names })]);
+    let required = schema_set([json!({ "required": names })]);
     let violations = required.violations(&object(&json!({})));
     assert_eq!(violations.len(), MAX_VIOLATIONS + 1);
     assert_eq!(violations[MAX_VIOLATIONS].keyword, TOO_MANY);
@@ -135,26 +135,26 @@ fn at_most_fifty_violations_are_listed_and_the_rest_is_counted() {
 }
 
 #[test]
-fn a_new_violation_behind_many_old_ones_is_found() {
-    let numbers = holding([json!({ "additionalProperties": { "type": "number" } })]);
+fn new_violation_is_found_among_many_old() {
+    let numbers = schema_set([json!({ "additionalProperties": { "type": "number" } })]);
     let mut before: Map<String, Value> = (0..500).map(|at| (format!("k{at:03}"), json!("text"))).collect();
     before.insert("z".to_owned(), json!(1));
     let violations = change(&numbers, &Value::Object(before), "z", Some(json!("text")));
-    assert_eq!(places(&violations), [("/z", "type")]);
+    assert_eq!(locations(&violations), [("/z", "type")]);
 }
 
 #[test]
-fn a_long_message_or_pointer_is_cut() {
+fn overlong_message_and_pointer_are_truncated() {
     let long = "ä".repeat(2000);
-    let schema = one_key(&json!({ "properties": { long.clone(): { "const": long } } }));
+    let schema = schema_for_key_a(&json!({ "properties": { long.clone(): { "const": long } } }));
     let violations = change(&schema, &json!({}), "a", Some(json!({ long: 1 })));
     assert!(violations[0].message.len() <= 512 && violations[0].message.ends_with('…'));
     assert!(violations[0].pointer.len() <= 512 && violations[0].pointer.ends_with('…'));
 }
 
 #[test]
-fn binding_a_schema_reports_live_values_and_open_requests_that_it_breaks() -> Result<(), Box<dyn std::error::Error>> {
-    let schema = holding([json!({ "additionalProperties": { "type": "number" }, "required": ["a"] })]);
+fn binding_reports_broken_live_values_and_requests() -> Result<(), Box<dyn std::error::Error>> {
+    let schema = schema_set([json!({ "additionalProperties": { "type": "number" }, "required": ["a"] })]);
     let live = object(&json!({ "old": "text", "a": 1 }));
     let (deletes, breaks, fits) = (
         RequestId::parse("r1")?,
@@ -162,22 +162,22 @@ fn binding_a_schema_reports_live_values_and_open_requests_that_it_breaks() -> Re
         RequestId::parse("r3")?,
     );
     let (a, b, c) = (key("a"), key("b"), key("c"));
-    let asking = |request, key, value: Option<Value>| OpenChange {
+    let open_change = |request, key, value: Option<Value>| OpenChange {
         request,
         key,
-        held: value.as_ref().map(held),
+        held: value.as_ref().map(schema_value),
     };
     let open = [
-        asking(&deletes, &a, None),
-        asking(&breaks, &b, Some(json!("text"))),
-        asking(&fits, &c, Some(json!(1))),
+        open_change(&deletes, &a, None),
+        open_change(&breaks, &b, Some(json!("text"))),
+        open_change(&fits, &c, Some(json!(1))),
     ];
-    let breakage = schema.breaks(&live, &open);
-    assert_eq!(places(&breakage.live), [("/old", "type")]);
+    let breakage = schema.find_breakage(&live, &open);
+    assert_eq!(locations(&breakage.live), [("/old", "type")]);
     let requests: Vec<_> = breakage
         .requests
         .iter()
-        .map(|broken| (&broken.request, places(&broken.violations)))
+        .map(|broken| (&broken.request, locations(&broken.violations)))
         .collect();
     assert_eq!(
         requests,
@@ -187,9 +187,9 @@ fn binding_a_schema_reports_live_values_and_open_requests_that_it_breaks() -> Re
 }
 
 #[test]
-fn where_no_property_is_allowed_each_one_is_a_violation_of_its_own() {
-    let none = holding([json!({ "additionalProperties": false })]);
+fn each_forbidden_property_is_reported_separately() {
+    let none = schema_set([json!({ "additionalProperties": false })]);
     let violations = change(&none, &json!({ "a": 1 }), "b", Some(json!(1)));
-    assert_eq!(places(&violations), [("/b", "additionalProperties")]);
+    assert_eq!(locations(&violations), [("/b", "additionalProperties")]);
     assert_eq!(change(&none, &json!({ "a": 1, "b": 1 }), "b", None), []);
 }

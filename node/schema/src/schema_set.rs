@@ -9,11 +9,11 @@ use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY, Violation};
 use super::compile::CompiledSchema;
 use super::confman;
 use super::findings::{self, Findings};
-use super::object::{Form, Held, NamespaceObject};
+use super::object::{NamespaceObject, SchemaValue, ValueForm};
 
 /// All schemas of a namespace; every one of them must hold.
 #[derive(Clone, Default)]
-pub struct Holding {
+pub struct SchemaSet {
     schemas: Vec<Arc<CompiledSchema>>,
 }
 
@@ -24,7 +24,7 @@ pub struct OpenChange<'a> {
     /// Its key.
     pub key: &'a ConfigKey,
     /// What it would publish; none for a deletion.
-    pub held: Option<Held>,
+    pub held: Option<SchemaValue>,
 }
 
 /// What would be broken if the schemas held from now on.
@@ -45,7 +45,7 @@ pub struct RequestBreakage {
     pub violations: Vec<Violation>,
 }
 
-impl Holding {
+impl SchemaSet {
     /// These schemas.
     pub fn new(schemas: Vec<Arc<CompiledSchema>>) -> Self {
         Self { schemas }
@@ -63,7 +63,7 @@ impl Holding {
     }
 
     /// True if some key must be rotated.
-    pub fn rotates(&self) -> bool {
+    pub fn has_rotation_rules(&self) -> bool {
         let rotates = |schema: &Arc<CompiledSchema>| schema.any_rule(|rules| rules.rotation_days.is_some());
         self.schemas.iter().any(rotates)
     }
@@ -74,7 +74,7 @@ impl Holding {
     }
 
     /// True if some key is deprecated.
-    pub fn deprecates(&self) -> bool {
+    pub fn has_deprecated_keys(&self) -> bool {
         let deprecates = |schema: &Arc<CompiledSchema>| schema.any_rule(|rules| rules.deprecated.is_some());
         self.schemas.iter().any(deprecates)
     }
@@ -93,23 +93,30 @@ impl Holding {
     }
 
     /// True if `key` may become as in `after`, whatever it was before; false if that is to be looked at.
-    pub fn allows_from_anything(&self, after: &NamespaceObject, key: &ConfigKey) -> bool {
+    pub fn is_valid_for_any_previous(&self, after: &NamespaceObject, key: &ConfigKey) -> bool {
         let rules = |key: &str| self.key_rules(key);
-        let of_key = rules(key.as_str());
-        let is_free = !of_key.immutable && of_key.deprecated.is_none() && self.of_references(after).is_empty();
-        let is_sound = |schema: &Arc<CompiledSchema>| matches!(findings::find(schema, after, &rules), Findings::None);
-        is_free && self.schemas.iter().all(is_sound)
+        let key_rules = rules(key.as_str());
+        let is_unrestricted =
+            !key_rules.immutable && key_rules.deprecated.is_none() && self.secret_ref_violations(after).is_empty();
+        let is_satisfied =
+            |schema: &Arc<CompiledSchema>| matches!(findings::validate(schema, after, &rules), Findings::None);
+        is_unrestricted && self.schemas.iter().all(is_satisfied)
     }
 
     /// What is violated after a change of `key` and was not before; empty if it may be published.
     ///
     /// Both objects hold the whole namespace, or `key` alone where [`Self::is_property_only`].
-    pub fn judge(&self, before: &NamespaceObject, after: &NamespaceObject, key: &ConfigKey) -> Vec<Violation> {
-        self.judge_all(before, after, [key])
+    pub fn validate_change(
+        &self,
+        before: &NamespaceObject,
+        after: &NamespaceObject,
+        key: &ConfigKey,
+    ) -> Vec<Violation> {
+        self.validate_changes(before, after, [key])
     }
 
-    /// As [`Self::judge`], for the combined result of changing all of `keys`.
-    pub fn judge_all<'k>(
+    /// As [`Self::validate_change`], for the combined result of changing all of `keys`.
+    pub fn validate_changes<'k>(
         &self,
         before: &NamespaceObject,
         after: &NamespaceObject,
@@ -121,23 +128,25 @@ impl Holding {
         let mut violations = self.transition_violations(before, after, keys);
         let rules = |key: &str| self.key_rules(key);
         for schema in &self.schemas {
-            match findings::find(schema, after, &rules) {
+            match findings::validate(schema, after, &rules) {
                 Findings::None => {}
-                Findings::Unlisted(violation) => violations.push(violation),
+                Findings::BudgetExceeded(violation) => violations.push(violation),
                 Findings::Listed(found) => {
-                    let known = match findings::find(schema, before, &rules) {
-                        Findings::None | Findings::Unlisted(_) => BTreeSet::new(),
-                        Findings::Listed(known) => known.into_iter().map(|finding| finding.identity).collect(),
+                    let existing = match findings::validate(schema, before, &rules) {
+                        Findings::None | Findings::BudgetExceeded(_) => BTreeSet::new(),
+                        Findings::Listed(existing) => existing.into_iter().map(|finding| finding.identity).collect(),
                     };
-                    let new = found.into_iter().filter(|finding| !known.contains(&finding.identity));
+                    let new = found
+                        .into_iter()
+                        .filter(|finding| !existing.contains(&finding.identity));
                     violations.extend(new.map(|finding| finding.violation));
                 }
             }
         }
-        bounded(violations)
+        limit_violations(violations)
     }
 
-    /// The part of [`Self::judge_all`] that needs only the changed `keys` in the objects, even under a schema that relates keys
+    /// The part of [`Self::validate_changes`] that needs only the changed `keys` in the objects, even under a schema that relates keys
     /// to each other. It is all of it if the whole result has no [`Self::violations`].
     pub fn transition_violations<'k>(
         &self,
@@ -145,38 +154,42 @@ impl Holding {
         after: &NamespaceObject,
         keys: impl IntoIterator<Item = &'k ConfigKey>,
     ) -> Vec<Violation> {
-        let of_keys = keys.into_iter().flat_map(|key| self.of_transition(before, after, key));
+        let rule_violations = keys
+            .into_iter()
+            .flat_map(|key| self.check_transition(before, after, key));
         // The same value that was there before is no new violation.
-        let references = self.of_references(after).into_iter();
+        let references = self.secret_ref_violations(after).into_iter();
         let references = references.filter(|(key, _)| before.get(key) != after.get(key));
-        of_keys.chain(references.map(|(_, violation)| violation)).collect()
+        rule_violations
+            .chain(references.map(|(_, violation)| violation))
+            .collect()
     }
 
     /// Every violation of `object` as it is.
     pub fn violations(&self, object: &NamespaceObject) -> Vec<Violation> {
         let mut violations: Vec<_> = self
-            .of_references(object)
+            .secret_ref_violations(object)
             .into_iter()
             .map(|(_, violation)| violation)
             .collect();
         let rules = |key: &str| self.key_rules(key);
         for schema in &self.schemas {
-            match findings::find(schema, object, &rules) {
+            match findings::validate(schema, object, &rules) {
                 Findings::None => {}
-                Findings::Unlisted(violation) => violations.push(violation),
+                Findings::BudgetExceeded(violation) => violations.push(violation),
                 Findings::Listed(found) => violations.extend(found.into_iter().map(|finding| finding.violation)),
             }
         }
-        bounded(violations)
+        limit_violations(violations)
     }
 
     /// What would break if these schemas were bound: live values, and requests that wait.
-    pub fn breaks(&self, live: &NamespaceObject, open: &[OpenChange<'_>]) -> Breakage {
+    pub fn find_breakage(&self, live: &NamespaceObject, open: &[OpenChange<'_>]) -> Breakage {
         let requests = open
             .chunk_by(|one, next| one.request == next.request)
             .filter_map(|changes| {
-                let after = live.after_all(changes.iter().map(|change| (change.key, change.held.clone())));
-                let violations = self.judge_all(live, &after, changes.iter().map(|change| change.key));
+                let after = live.with_changes(changes.iter().map(|change| (change.key, change.held.clone())));
+                let violations = self.validate_changes(live, &after, changes.iter().map(|change| change.key));
                 let request = changes.first()?.request.clone();
                 (!violations.is_empty()).then_some(RequestBreakage { request, violations })
             });
@@ -187,12 +200,12 @@ impl Holding {
     }
 
     /// True if `violation` is about changing a key, and not about the value that results.
-    pub fn is_about_the_change(violation: &Violation) -> bool {
+    pub fn is_transition_violation(violation: &Violation) -> bool {
         [confman::IMMUTABLE, confman::DEPRECATED].contains(&violation.keyword.as_str())
     }
 
     /// What the rules of the key say of the change itself: set once, and no new writes of what is deprecated.
-    fn of_transition(&self, before: &NamespaceObject, after: &NamespaceObject, key: &ConfigKey) -> Vec<Violation> {
+    fn check_transition(&self, before: &NamespaceObject, after: &NamespaceObject, key: &ConfigKey) -> Vec<Violation> {
         let (old, new) = (before.get(key.as_str()), after.get(key.as_str()));
         if old == new {
             return Vec::new();
@@ -202,17 +215,17 @@ impl Holding {
         if rules.immutable && old.is_some() {
             let change = if new.is_some() { "changed" } else { "deleted" };
             let message = format!("is set once: it has a value, which cannot be {change}");
-            violations.push(at_key(key.as_str(), confman::IMMUTABLE, message));
+            violations.push(key_violation(key.as_str(), confman::IMMUTABLE, message));
         }
         if let (Some(advice), Some(_)) = (&rules.deprecated, new) {
             let message = format!("is deprecated and takes no new values: {advice}");
-            violations.push(at_key(key.as_str(), confman::DEPRECATED, message));
+            violations.push(key_violation(key.as_str(), confman::DEPRECATED, message));
         }
         violations
     }
 
     /// Keys that must hold a reference and do not.
-    fn of_references(&self, object: &NamespaceObject) -> Vec<(String, Violation)> {
+    fn secret_ref_violations(&self, object: &NamespaceObject) -> Vec<(String, Violation)> {
         if !self
             .schemas
             .iter()
@@ -220,17 +233,22 @@ impl Holding {
         {
             return Vec::new();
         }
-        let open = object.entries().filter(|(_, _, form)| *form != Form::Reference);
-        let wanted = open.filter(|(key, ..)| self.key_rules(key).secret_ref);
+        let non_references = object.entries().filter(|(_, _, form)| *form != ValueForm::Reference);
+        let offending = non_references.filter(|(key, ..)| self.key_rules(key).secret_ref);
         let message = "must be a reference to a secret (vault://…, keyvault://…, k8s://secret/…, env://…), not a value";
-        wanted
-            .map(|(key, ..)| (key.to_owned(), at_key(key, confman::SECRET_REF, message.to_owned())))
+        offending
+            .map(|(key, ..)| {
+                (
+                    key.to_owned(),
+                    key_violation(key, confman::SECRET_REF, message.to_owned()),
+                )
+            })
             .collect()
     }
 }
 
 /// A violation of `keyword` by the whole value of `key`.
-pub fn at_key(key: &str, keyword: &str, message: String) -> Violation {
+pub fn key_violation(key: &str, keyword: &str, message: String) -> Violation {
     Violation {
         pointer: super::pointer::join("", key),
         keyword: keyword.to_owned(),
@@ -240,16 +258,16 @@ pub fn at_key(key: &str, keyword: &str, message: String) -> Violation {
 }
 
 /// In order, each once, at most [`MAX_VIOLATIONS`]; one more says how many are left out.
-pub fn bounded(mut violations: Vec<Violation>) -> Vec<Violation> {
+pub fn limit_violations(mut violations: Vec<Violation>) -> Vec<Violation> {
     violations.sort();
     violations.dedup();
     if violations.len() > MAX_VIOLATIONS {
-        let left_out = violations.len() - MAX_VIOLATIONS;
+        let omitted = violations.len() - MAX_VIOLATIONS;
         violations.truncate(MAX_VIOLATIONS);
         violations.push(Violation {
             pointer: String::new(),
             keyword: TOO_MANY.to_owned(),
-            message: format!("and {left_out} more"),
+            message: format!("and {omitted} more"),
             choices: BTreeMap::new(),
         });
     }

@@ -6,22 +6,22 @@ use confman_core::digest::Digest;
 
 use super::super::SchemaCache;
 
-fn text(number: usize) -> String {
+fn schema_text(number: usize) -> String {
     format!("{{\"maximum\":{number}}}")
 }
 
 #[test]
-fn a_schema_is_compiled_once_however_many_ask_at_once() {
+fn concurrent_requests_compile_schema_once() {
     let cache = SchemaCache::default();
-    let text = text(1);
+    let text = schema_text(1);
     let digest = Digest::of(text.as_bytes());
     let barrier = Barrier::new(8);
     let compiled: Vec<_> = std::thread::scope(|scope| {
-        let ask = || {
+        let get = || {
             barrier.wait();
             cache.get(digest, &text)
         };
-        let threads: Vec<_> = (0..8).map(|_| scope.spawn(ask)).collect();
+        let threads: Vec<_> = (0..8).map(|_| scope.spawn(get)).collect();
         threads
             .into_iter()
             .filter_map(|thread| thread.join().ok()?.ok())
@@ -33,9 +33,9 @@ fn a_schema_is_compiled_once_however_many_ask_at_once() {
 }
 
 #[test]
-fn only_the_schemas_used_last_are_kept() -> Result<(), super::SchemaError> {
+fn least_recently_used_schema_is_evicted() -> Result<(), super::SchemaError> {
     let cache = SchemaCache::new(2);
-    let get = |number: usize| cache.get(Digest::of(text(number).as_bytes()), &text(number));
+    let get = |number: usize| cache.get(Digest::of(schema_text(number).as_bytes()), &schema_text(number));
     let first = get(1)?;
     get(2)?;
     assert!(Arc::ptr_eq(&first, &get(1)?));
@@ -46,18 +46,22 @@ fn only_the_schemas_used_last_are_kept() -> Result<(), super::SchemaError> {
 }
 
 #[test]
-fn fewer_large_schemas_are_kept() {
+fn large_schemas_take_more_capacity() {
     let cache = SchemaCache::new(64);
     for number in 0..20 {
         let text = format!(r#"{{"title":"{number}","description":"{}"}}"#, "x".repeat(200_000));
         let digest = Digest::of(text.as_bytes());
         assert!(cache.get(digest, &text).is_ok());
-        assert!(cache.ready(digest).is_some() && cache.len() <= 4, "{}", cache.len());
+        assert!(
+            cache.get_cached(digest).is_some() && cache.len() <= 4,
+            "{}",
+            cache.len()
+        );
     }
 }
 
 #[test]
-fn a_refusal_is_kept_too() {
+fn compile_error_is_cached() {
     let cache = SchemaCache::default();
     let text = "{\"type\":1}";
     let get = || cache.get(Digest::of(text.as_bytes()), text).map(|_| ());
@@ -67,13 +71,13 @@ fn a_refusal_is_kept_too() {
 }
 
 #[test]
-fn the_default_capacity_is_never_exceeded() {
+fn default_capacity_is_never_exceeded() {
     let cache = SchemaCache::default();
-    for text in (0..2 * SchemaCache::CAPACITY).map(text) {
+    for text in (0..2 * SchemaCache::CAPACITY).map(schema_text) {
         let digest = Digest::of(text.as_bytes());
-        assert!(cache.ready(digest).is_none());
+        assert!(cache.get_cached(digest).is_none());
         assert!(cache.get(digest, &text).is_ok());
-        assert!(cache.ready(digest).is_some());
+        assert!(cache.get_cached(digest).is_some());
         assert!(cache.len() <= SchemaCache::CAPACITY);
     }
 }

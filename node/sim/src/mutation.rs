@@ -1,12 +1,13 @@
 //! Mistakes that a test can plant in what the simulation stands in for, one at a time: storage, reads, identity. Those in the
 //! rules themselves are patches in `e2e/mutations`.
 
+pub use crate::compat::mutation::*;
 use std::cell::Cell;
 
 /// One mistake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantArray)]
 #[strum(serialize_all = "kebab-case")]
-pub enum Mistake {
+pub enum Mutation {
     /// Entries are acknowledged before they are synced.
     AcknowledgedBeforeSync,
     /// A vote is only kept in memory.
@@ -33,7 +34,7 @@ pub enum Mistake {
     ReadIndexUsedAgain,
 }
 
-impl Mistake {
+impl Mutation {
     /// Every mistake.
     pub const ALL: &[Self] = <Self as strum::VariantArray>::VARIANTS;
 
@@ -43,21 +44,21 @@ impl Mistake {
     }
 
     /// The mistake of this name.
-    pub fn named(name: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|mistake| mistake.name() == name)
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|mutation| mutation.name() == name)
     }
 }
 
 thread_local! {
-    static PLANTED: Cell<Option<Mistake>> = const { Cell::new(None) };
+    static ENABLED: Cell<Option<Mutation>> = const { Cell::new(None) };
 }
 
 /// Plants `mistake`, and no other, for this thread; none takes it away again.
-pub fn plant(mistake: Option<Mistake>) {
-    PLANTED.set(mistake);
+pub fn enable_mutation(mistake: Option<Mutation>) {
+    ENABLED.set(mistake);
 }
 
 /// True if `mistake` is planted.
-pub(crate) fn is_planted(mistake: Mistake) -> bool {
-    PLANTED.get() == Some(mistake)
+pub(crate) fn is_enabled(mutation: Mutation) -> bool {
+    ENABLED.get() == Some(mutation)
 }

@@ -1,0 +1,74 @@
+//! Plants one mistake after the other: invariants are worth something only if they notice.
+
+use confman_sim::mutation::{Mutation, enable_mutation};
+use confman_sim::run::Report;
+
+use crate::run_seed;
+use crate::scenarios::restart_after_truncation;
+
+/// The most seeds that a mistake may stay unnoticed for.
+const MAX_SEEDS: u64 = 300;
+
+/// Which invariant notices each mistake.
+const DETECTED_BY: [(Mutation, &str); 12] = [
+    (Mutation::AcknowledgedBeforeSync, "acknowledged-writes-survive"),
+    (Mutation::VoteNotKept, "votes-are-kept"),
+    (Mutation::TruncationNotKept, "members-run"),
+    (Mutation::PurgeNotKept, "members-run"),
+    (Mutation::AppliedOutsideTheBatch, "replicas-are-equal"),
+    (Mutation::CallsOutsideTheBatch, "replicas-are-equal"),
+    (Mutation::SnapshotHalfInstalled, "replicas-are-equal"),
+    (Mutation::SnapshotBehindTheState, "members-run"),
+    (Mutation::DamagedEntrySkipped, "replicas-are-equal"),
+    (Mutation::IdUsedAgain, "members-run"),
+    (Mutation::LeaderReadsAlone, "reads-are-fresh"),
+    (Mutation::ReadIndexUsedAgain, "reads-are-fresh"),
+];
+
+fn is_violated(report: &Report, invariant: &str) -> bool {
+    report.violations.iter().any(|found| found.invariant == invariant)
+}
+
+/// The first seed at which `invariant` complains; every complaint up to there is printed.
+fn first_violating_seed(name: &str, invariant: &str) -> Option<u64> {
+    let mut others = std::collections::BTreeMap::new();
+    let found = (1..=MAX_SEEDS).find(|seed| {
+        let report = run_seed(*seed);
+        for violation in &report.violations {
+            others
+                .entry(violation.invariant)
+                .or_insert((*seed, violation.detail.clone()));
+        }
+        is_violated(&report, invariant)
+    });
+    eprintln!("{name}: {invariant} at seed {found:?}; {others:#?}");
+    found
+}
+
+#[test]
+#[ignore = "up to 300 seeds for each mistake"]
+fn long_each_mutation_violates_its_invariant() {
+    let only = std::env::var("MISTAKE").ok();
+    let mut missed = Vec::new();
+    for (mutation, invariant) in DETECTED_BY {
+        let name = mutation.name();
+        assert_eq!(Mutation::from_name(name), Some(mutation));
+        if only.as_ref().is_some_and(|only| only != name) {
+            continue;
+        }
+        enable_mutation(Some(mutation));
+        let is_detected = if mutation == Mutation::TruncationNotKept {
+            // Random faults line up for this one only once in hundreds of seeds.
+            let (_, violations) = restart_after_truncation();
+            violations.iter().any(|found| found.invariant == invariant)
+        } else {
+            first_violating_seed(name, invariant).is_some()
+        };
+        if !is_detected {
+            missed.push(name);
+        }
+        enable_mutation(None);
+    }
+    assert_eq!(missed, Vec::<&str>::new());
+    assert_eq!(DETECTED_BY.map(|(mutation, _)| mutation), Mutation::ALL);
+}
